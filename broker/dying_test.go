@@ -152,7 +152,7 @@ func TestWhenAnUnknownOutcomeIsTold(t *testing.T) {
 				if another := leads != "" && !strings.HasPrefix(string(leads), g.members[leader].name); another != tt.another {
 					t.Errorf("answered while %q leads", leads)
 				}
-				if most := rpc.SuccessorWait + 2*rpc.GateRetry; took > most || tt.another && took >= rpc.SuccessorWait {
+				if most := rpc.SuccessorWait + 2*rpc.GateRetry; took > most || (tt.another && took >= rpc.SuccessorWait) {
 					t.Errorf("answered after %v", took)
 				}
 			})

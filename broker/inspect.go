@@ -255,7 +255,7 @@ func (i *Inspector) Consumer(name string) *Consumer {
 
 // earlier returns the earlier of two times, ignoring a zero time.
 func earlier(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
+	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
 		return b
 	}
 	return a

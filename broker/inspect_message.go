@@ -283,7 +283,7 @@ func (i deliveryTracer) setStatus(f *Fate, g *state.Group, sub subscription.Reco
 	q := state.GroupQueue{Group: g.Name, Topic: t.Name, Queue: m.QueueID}
 	standing, lease := i.state.Standing(q, m.QueueOffset)
 	next, known := backlog.Next(i.state, g.Name, t.Name, m.QueueID)
-	passed := standing == state.Done || known && m.QueueOffset < next
+	passed := standing == state.Done || (known && m.QueueOffset < next)
 	var excluded bool
 	f.Filter, excluded = decisiveFilter(i.backlog.Filters(g.Name, t.Name, m.QueueID, m.QueueOffset, passed), m)
 	switch {
@@ -326,7 +326,7 @@ func (i deliveryTracer) wasSkipped(q state.GroupQueue, sub subscription.Record, 
 // decisiveFilter returns the first of the filters that may select m, or else the last, and whether all exclude m.
 func decisiveFilter(filters []subscription.Filter, m *message.Message) (expression string, excluded bool) {
 	for _, f := range filters {
-		if s, err := selector.Parse(f.Type, f.Expression); f == subscription.Unknown || err == nil && s.Selects(m.Properties) {
+		if s, err := selector.Parse(f.Type, f.Expression); f == subscription.Unknown || (err == nil && s.Selects(m.Properties)) {
 			return f.Expression, false
 		}
 		expression, excluded = f.Expression, true

@@ -98,7 +98,7 @@ func (s *copySearch) lookUp(ctx context.Context, hashes []uint32) error {
 		if err = cmp.Or(err, ctx.Err()); err == nil {
 			err = s.read(at, s.query.Key)
 		}
-		if err != nil || s.query.ID == "" && len(s.found)-before > msgtrace.MessagesMax {
+		if err != nil || (s.query.ID == "" && len(s.found)-before > msgtrace.MessagesMax) {
 			return err
 		}
 		if examined++; examined == msginfo.KeyLookupMax {

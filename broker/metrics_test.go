@@ -135,7 +135,7 @@ func TestOnlyTheLeaderTellsBacklogs(t *testing.T) {
 			g.pass(2 * stats.SampleInterval)
 			for i, m := range g.members {
 				behind, told := scrape(t, registries[m.name])["rocketmq_consumer_lag_messages consumer_group=g topic=T"]
-				if told != (i == leader) || told && behind != 2 {
+				if told != (i == leader) || (told && behind != 2) {
 					t.Errorf("%s tells a backlog: %v (%v), the leader is %s", m.name, told, behind, g.members[leader].name)
 				}
 			}
@@ -165,7 +165,7 @@ func TestTheLeaderTellsWhatWaits(t *testing.T) {
 				}
 				now := scrape(t, registries[m.name])
 				for name, want := range map[string]float64{"rocketmq_half_messages": half, "rocketmq_timing_messages": timed} {
-					if got, told := now[name]; told != (i == leader) || told && got != want {
+					if got, told := now[name]; told != (i == leader) || (told && got != want) {
 						t.Errorf("%s tells %s %v (%v), want %v of %s", m.name, name, got, told, want, g.members[leader].name)
 					}
 				}

@@ -120,7 +120,7 @@ func TestRoutedMessagesReachAMatchingInstanceInOrder(t *testing.T) {
 					tag, _ := message.Property(p.Properties, message.PropertyTags)
 					key, _ := message.Property(p.Properties, message.PropertyShardingKey)
 					at := slices.Index(open[key], string(p.Body))
-					if !slices.Contains(matches[i], tag) || at < 0 || ordered && at > 0 {
+					if !slices.Contains(matches[i], tag) || at < 0 || (ordered && at > 0) {
 						t.Fatalf("%s got %s with tag %s; open in its message group: %v", filters[i], p, tag, open[key])
 					}
 					open[key], left = slices.Delete(open[key], at, at+1), left-1

@@ -151,7 +151,7 @@ func (g *testGroup) popLater(i int, ext protocol.Fields) chan []popped {
 	done := make(chan []popped, 1)
 	go func() {
 		resp, err := g.try(i, protocol.CodePopMessage, ext.Set("pollTime", "20000"), nil)
-		if err != nil || resp.Code != protocol.Success && resp.Code != protocol.PollingTimeout {
+		if err != nil || (resp.Code != protocol.Success && resp.Code != protocol.PollingTimeout) {
 			g.t.Errorf("pop that may wait: %+v, %v", resp, err)
 			done <- nil
 			return

@@ -86,7 +86,7 @@ func TestTimedMessagesAreRecalled(t *testing.T) {
 		recall := func(topic, handle string, want int32) {
 			t.Helper()
 			resp := g.call((leader+2)%3, protocol.CodeRecallMessage, fields("topic", topic, "recallHandle", handle), nil)
-			if id, _ := resp.Ext.Get("msgId"); resp.Code != want || want == protocol.Success && id != "A" {
+			if id, _ := resp.Ext.Get("msgId"); resp.Code != want || (want == protocol.Success && id != "A") {
 				t.Errorf("recall of %q: %d %q %v, want %d", handle, resp.Code, resp.Remark, resp.Ext, want)
 			}
 		}
@@ -185,7 +185,7 @@ func TestTimedMessagesAcrossFailOvers(t *testing.T) {
 					t.Errorf("%d messages came, %d of them different", count, len(late))
 				}
 				for due, ok := range acked {
-					if by, came := late[due]; ok && !came || came && by < -time.Millisecond {
+					if by, came := late[due]; (ok && !came) || (came && by < -time.Millisecond) {
 						t.Errorf("%s came: %v, %v late", due, came, by)
 					}
 				}

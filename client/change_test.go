@@ -78,7 +78,7 @@ func TestChangeTopic(t *testing.T) {
 				defer c.Close()
 				tt.change.Name = "T"
 				_, err := c.Admin().ChangeTopic(t.Context(), []string{"b0:10911", "b1:10911"}, tt.change)
-				if (tt.refused == "") != (err == nil) || err != nil && (!errors.Is(err, ErrUnread) || !strings.Contains(err.Error(), tt.refused)) {
+				if (tt.refused == "") != (err == nil) || (err != nil && (!errors.Is(err, ErrUnread) || !strings.Contains(err.Error(), tt.refused))) {
 					t.Errorf("%v, want %q", err, tt.refused)
 				}
 				if tt.want == nil && f.count("", 17) > 0 {

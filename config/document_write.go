@@ -39,7 +39,7 @@ func writtenFields(v reflect.Value, first int) iter.Seq2[string, reflect.Value] 
 	return func(yield func(string, reflect.Value) bool) {
 		for i := first; i < v.NumField(); i++ {
 			f := v.Field(i)
-			if f.IsZero() || f.Kind() == reflect.Map && f.Len() == 0 {
+			if f.IsZero() || (f.Kind() == reflect.Map && f.Len() == 0) {
 				continue
 			}
 			switch tag := v.Type().Field(i).Tag; {

@@ -32,7 +32,7 @@ func PasswordDoubt(password string) string {
 	last, _ := utf8.DecodeLastRuneInString(password)
 	var found string
 	switch {
-	case strings.ContainsFunc(password, func(r rune) bool { return r == utf8.RuneError || unicode.IsControl(r) && !unicode.IsSpace(r) }):
+	case strings.ContainsFunc(password, func(r rune) bool { return r == utf8.RuneError || (unicode.IsControl(r) && !unicode.IsSpace(r)) }):
 		return "contains a control character or is not UTF-8, so clients cannot reproduce it"
 	case unicode.IsSpace(last):
 		found = "ends with " + blankName(last)

@@ -221,7 +221,7 @@ func TestDeleteByAUserWhoMayOnlyReadTheDeadLetters(t *testing.T) {
 			if status, answer := c.ask(c.nodes[0], asUser("shop"), "DELETE", path, ""); status != wantStatus || !strings.Contains(answer, want) {
 				t.Errorf("%s: %d %s, want %d with %q", path, status, answer, wantStatus, want)
 			}
-			if st := tt.in.broker.State(); st.Group(name) != nil || deadLetters == "kept" && st.Topic(message.DLQTopic(name)) == nil {
+			if st := tt.in.broker.State(); st.Group(name) != nil || (deadLetters == "kept" && st.Topic(message.DLQTopic(name)) == nil) {
 				t.Errorf("%s: the consumer group still exists, or its dead letters are gone", path)
 			}
 		}

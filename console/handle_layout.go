@@ -105,7 +105,7 @@ func needsLayoutChange(l *layout.Layout, g *layout.Group, asked NewMember, isInR
 		host, _, _ := net.SplitHostPort(asked.Address)
 		return l.Has(asked.Node) && l.Node(asked.Node).RaftHost == host
 	}
-	wasRemoved := !slices.Contains(g.Wanted(), m.Node) || m.Established && !isInRaft
+	wasRemoved := !slices.Contains(g.Wanted(), m.Node) || (m.Established && !isInRaft)
 	isPromotedEarly := m.NonVoter && asked.Voter && m.Step != 0
 	hasCopyOptions := asked.Rate > 0 || asked.IgnoreSpace
 	return wasRemoved || m.Held != "" || isPromotedEarly || hasCopyOptions
@@ -159,7 +159,7 @@ func (w layoutUpdater) remove(ctx context.Context, n *raftlog.Node, member strin
 	if errors.Is(err, raftlog.ErrNoMember) && w.isReplaced(n, member) {
 		return nil
 	}
-	isGone := err == nil || errors.Is(err, raftlog.ErrNoMember) && member == node
+	isGone := err == nil || (errors.Is(err, raftlog.ErrNoMember) && member == node)
 	if !isGone || hasInstance(n, node) || !w.isAwaited(n, node) {
 		return err
 	}

@@ -73,7 +73,7 @@ func TestARejectedCertificateIsNotAStoppedNode(t *testing.T) {
 	} {
 		ps := New(Options{DialAdmin: func(context.Context, string) (net.Conn, error) { return nil, cause }}).handlers.peers
 		_, err := ps.client(httptest.NewRequest(http.MethodGet, "/", nil), "node:1").Process(t.Context())
-		if !errors.Is(err, cause) || IsDenied(err) != runs || !runs && !outbound.NotSent(err) {
+		if !errors.Is(err, cause) || IsDenied(err) != runs || (!runs && !outbound.NotSent(err)) {
 			t.Errorf("%v: %v, denied: %t, not sent: %t", cause, err, IsDenied(err), outbound.NotSent(err))
 		}
 	}

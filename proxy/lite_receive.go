@@ -51,13 +51,13 @@ func (c *liteConsumer) checkGroup(ctx context.Context, group string) error {
 // one in the request.
 func (r *receive) forLiteTopics(brokers []string, named string) error {
 	h, s := &r.header, r.session
-	if expression := strings.TrimSpace(h.Expression); h.ExpressionType != "TAG" || expression != "" && expression != "*" {
+	if expression := strings.TrimSpace(h.Expression); h.ExpressionType != "TAG" || (expression != "" && expression != "*") {
 		return convert.Refuse(pb.Code_ILLEGAL_FILTER_EXPRESSION, "a lite consumer cannot filter messages, but its filter is %q", convert.Clip(h.Expression))
 	}
 	r.lite = true
 	// The Go push consumer does not ask for renewals, and goes on with the next message while a failed one waits.
 	pushes := r.push != nil || s.clientType() == pb.ClientType_LITE_PUSH_CONSUMER
-	h.OnePerMessageGroup = pushes || s.language == protocol.Go && s.clientType() != pb.ClientType_LITE_SIMPLE_CONSUMER
+	h.OnePerMessageGroup = pushes || (s.language == protocol.Go && s.clientType() != pb.ClientType_LITE_SIMPLE_CONSUMER)
 	if r.push != nil {
 		h.InvisibleTime = renewedLease.Milliseconds() // an early end would break the order
 	}

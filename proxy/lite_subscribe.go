@@ -103,7 +103,7 @@ func offsetOptionOf(option *pb.OffsetOption) (*protocol.LiteOffsetOption, error)
 	case *pb.OffsetOption_Timestamp:
 		o.Type, o.Value = protocol.LiteOffsetTimestamp, of.Timestamp
 	}
-	if o.Value < 0 || o.Type == protocol.LiteOffsetPolicy && o.Value > protocol.LitePolicyMax {
+	if o.Value < 0 || (o.Type == protocol.LiteOffsetPolicy && o.Value > protocol.LitePolicyMax) {
 		return nil, convert.Refuse(pb.Code_BAD_REQUEST, "an offset_option of type %s cannot have the value %d", o.Type, o.Value)
 	}
 	return &o, nil
@@ -247,7 +247,7 @@ func atHome(route *client.Route, broker string, names []string) []string {
 // entriesFor returns what one broker group gets of a change. An offset or a count of messages applies only at the home
 // of a lite topic.
 func entriesFor(route *client.Route, broker string, change protocol.LiteSubscription) []protocol.LiteSubscription {
-	if o := change.OffsetOption; o == nil || o.Type != protocol.LiteOffsetAt && o.Type != protocol.LiteOffsetTail {
+	if o := change.OffsetOption; o == nil || (o.Type != protocol.LiteOffsetAt && o.Type != protocol.LiteOffsetTail) {
 		return []protocol.LiteSubscription{change}
 	}
 	here, elsewhere := change, change

@@ -51,7 +51,7 @@ func (p *Proxy) ReceiveMessage(req *pb.ReceiveMessageRequest, stream pb.Messagin
 		defer s.registration.addSubscription(stream.Context(), &pb.SubscriptionEntry{Topic: r.topic, Expression: req.FilterExpression})
 	}
 	switch {
-	case errors.Is(err, context.DeadlineExceeded) || err == nil && len(messages) == 0:
+	case errors.Is(err, context.DeadlineExceeded) || (err == nil && len(messages) == 0):
 		return errNoMessage
 	case err != nil && r.lite:
 		return s.lite.explain(ctx, err, r.header.ConsumerGroup, r.topic.Name)

@@ -72,7 +72,7 @@ func (k *leaseKeeper) renew() {
 func (k *leaseKeeper) renewDue() {
 	now := time.Now()
 	k.renewals.release(k.renewals.which(func(of *renewal) bool {
-		return now.Sub(of.answer.written) > renewMax || !of.renewable() && now.Sub(of.renewed) > renewedLease
+		return now.Sub(of.answer.written) > renewMax || (!of.renewable() && now.Sub(of.renewed) > renewedLease)
 	})...)
 	due := k.renewals.which(func(of *renewal) bool { return of.renewable() && now.Sub(of.renewed) >= renewEvery })
 	ctx, cancel := context.WithTimeout(context.Background(), renewScan)

@@ -63,7 +63,7 @@ func TestAMessageGroupStaysWhereItIs(t *testing.T) {
 	for i := range 1000 {
 		group := fmt.Sprint("group ", i)
 		before, after := at(group, 8), at(group, 12)
-		if before != at(group, 8) || after != before && after.queue < 8 {
+		if before != at(group, 8) || (after != before && after.queue < 8) {
 			t.Fatalf("%s: %v, then %v", group, before, after)
 		}
 		used[before]++

@@ -51,7 +51,7 @@ func (v *sendValidator) checkType(ctx context.Context, topic string, is pb.Messa
 		return nil
 	}
 	takes := v.types.of(ctx, topic)
-	if slices.Contains(takes, is) || is == pb.MessageType_PRIORITY && len(takes) == len(everyType) {
+	if slices.Contains(takes, is) || (is == pb.MessageType_PRIORITY && len(takes) == len(everyType)) {
 		return nil
 	}
 	return convert.Refuse(pb.Code_MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, "the message is of type %v, topic %s takes %v only (attribute %s)",

@@ -162,7 +162,7 @@ func (c *copies) admit(ctx context.Context, b wire.Backlog) bool {
 		switch s := c.stateOf(id); {
 		case err != nil:
 			return s == nil // raft would send a removed member the whole rest of its copy
-		case server.Suffrage == raft.Voter || c.opts.Room == nil && limits.Rate == 0:
+		case server.Suffrage == raft.Voter || (c.opts.Room == nil && limits.Rate == 0):
 			c.states.Delete(id)
 			return true
 		case !in.leads() || in.raft.CurrentTerm() != b.Term:
@@ -267,7 +267,7 @@ func (c *copies) pinnedMatch(id ServerID) offset.Index {
 	if in := c.engine.running(); in != nil && in.raft.State() != raft.Leader {
 		return c.engine.store.log.LastIndex()
 	}
-	if paused, _ := c.held(id); paused != "" || c.stateOf(id) != nil && c.room().Spare < 0 {
+	if paused, _ := c.held(id); paused != "" || (c.stateOf(id) != nil && c.room().Spare < 0) {
 		return c.engine.store.log.LastIndex()
 	}
 	return c.engine.matchOf(id)

@@ -178,7 +178,7 @@ func TestAnInstallWhoseFsyncFindsNoRoom(t *testing.T) {
 				mu.Lock()
 				defer mu.Unlock()
 				installs = installs || strings.Contains(op.Path, imageTmp)
-				if !installs || op.Kind != vfs.OpSync && op.Kind != vfs.OpSyncDir {
+				if !installs || (op.Kind != vfs.OpSync && op.Kind != vfs.OpSyncDir) {
 					return nil
 				}
 				if seen++; seen == steps+1 {

@@ -101,7 +101,7 @@ func TestABackupSaysTheLevelOfItsLastEntry(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer b.Close()
-		if m := b.Manifest; raised == 0 || m.LastIndex >= raised && m.Level < 2 {
+		if m := b.Manifest; raised == 0 || (m.LastIndex >= raised && m.Level < 2) {
 			t.Errorf("entry %d is of level 2; the backup has entries to %d and says level %d", raised, m.LastIndex, m.Level)
 		}
 	})

@@ -58,7 +58,7 @@ func (m *members) awaitMajority(ctx context.Context, in *instance, voters []Serv
 		}
 		left -= len(leaving)
 		enough = left-len(missing) > len(voters)/2
-		return enough || len(leaving) > 0 && left <= len(voters)/2
+		return enough || (len(leaving) > 0 && left <= len(voters)/2)
 	})
 	switch {
 	case err == nil && enough:

@@ -63,5 +63,5 @@ func (in *instance) uncounted(v wire.Vote) wire.Vote {
 
 // endsBefore reports whether the candidate's log ends before an entry, as Raft compares them.
 func endsBefore(v wire.Vote, e commitlog.Entry) bool {
-	return v.LastTerm < uint64(e.Term) || v.LastTerm == uint64(e.Term) && v.LastIndex < uint64(e.Index)
+	return v.LastTerm < uint64(e.Term) || (v.LastTerm == uint64(e.Term) && v.LastIndex < uint64(e.Index))
 }

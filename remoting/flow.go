@@ -64,7 +64,7 @@ func (f *flowControl) reserveParked() bool {
 
 // leave removes one request from the in-flight count.
 func (f *flowControl) leave() {
-	if n := f.inFlight.Add(-1); n == 0 && f.conn.draining.Load() || n == int64(f.conn.o.limits.InFlight)-1 {
+	if n := f.inFlight.Add(-1); (n == 0 && f.conn.draining.Load()) || n == int64(f.conn.o.limits.InFlight)-1 {
 		f.room.Ring()
 	}
 }

@@ -59,7 +59,7 @@ func TestPlainUpdatesDecideLikeRocketMQ4(t *testing.T) {
 				} else if !slices.Contains(shown, name+"="+want) {
 					t.Fatalf("shown as %v, want %s=%s", shown, name, want)
 				}
-				pub := strings.Contains(want, "PUB") || name == "RMQ_SYS_TRACE_TOPIC" || name == "main_REPLY_TOPIC" && !named
+				pub := strings.Contains(want, "PUB") || name == "RMQ_SYS_TRACE_TOPIC" || (name == "main_REPLY_TOPIC" && !named)
 				if on := (Resource{kind, name}); allows(&rules, on, Pub) != pub || allows(&rules, on, Sub) != strings.Contains(want, "SUB") {
 					t.Fatalf("%s has %s, but the rules are %+v", on, want, rules)
 				}

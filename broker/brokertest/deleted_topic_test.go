@@ -44,7 +44,7 @@ func TestNoAutoCreateDoesNotBringBackADeletedTopic(t *testing.T) {
 		if err := connect().Admin().DeleteTopic(t.Context(), "", tt.topic); err != nil {
 			t.Fatal(err)
 		}
-		if err := send(); tt.noAutoCreate && !client.IsCode(err, protocol.TopicNotExist) || !tt.noAutoCreate && err != nil {
+		if err := send(); (tt.noAutoCreate && !client.IsCode(err, protocol.TopicNotExist)) || (!tt.noAutoCreate && err != nil) {
 			t.Errorf("%s: the send after the deletion ends with %v", tt.topic, err)
 		}
 	}

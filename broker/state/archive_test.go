@@ -59,7 +59,7 @@ func TestArchivedIntervalKeepsEveryField(t *testing.T) {
 	b := appendArchivedInterval(nil, want)
 	for n := range len(b) + 1 {
 		r := reader{src: b[:n]}
-		if got := r.archivedInterval(); r.ok() != (n == len(b)) || r.ok() && !reflect.DeepEqual(got, want) {
+		if got := r.archivedInterval(); r.ok() != (n == len(b)) || (r.ok() && !reflect.DeepEqual(got, want)) {
 			t.Fatalf("%d of %d bytes decode to %+v, want %+v", n, len(b), got, want)
 		}
 	}

@@ -132,7 +132,7 @@ func (x *dedupIndex) evictLocked(m *machine) {
 		for _, g := range all {
 			entries += g.places.added
 		}
-		if entries > most || entries == most && topic < oldest.topic {
+		if entries > most || (entries == most && topic < oldest.topic) {
 			oldest, most = all[0], entries
 		}
 	}

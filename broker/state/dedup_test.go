@@ -98,7 +98,7 @@ func TestDedupIndexRecyclesTables(t *testing.T) {
 	}
 	sendFor(window/4, 1)
 	for sent := offset.Physical(1); sent <= n; sent++ {
-		if at, found := s.FindSend(key(sent)); found != (sent > 1000) || found && at != sent {
+		if at, found := s.FindSend(key(sent)); found != (sent > 1000) || (found && at != sent) {
 			t.Fatalf("send %d is found at %d, %v; only the first 1000 have expired", sent, at, found)
 		}
 	}

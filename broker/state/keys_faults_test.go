@@ -46,7 +46,7 @@ func keysWithAFailure(t *testing.T, dir string, failing int, lasts bool) (fired 
 			return nil
 		}
 		seen++
-		if seen == failing+1 || lasts && seen > failing {
+		if seen == failing+1 || (lasts && seen > failing) {
 			return syscall.EIO
 		}
 		return nil

@@ -174,7 +174,7 @@ func (l *leasesModel) change(t *rapid.T) {
 	result, want := l.m.append(AppendChangeLeases(nil, c))[0], OK
 	for _, d := range c.Messages {
 		one, ok := l.is[d.Message]
-		if !ok || one.Fence != d.Fence || c.Fence > 0 && c.Fence <= one.Fence {
+		if !ok || one.Fence != d.Fence || (c.Fence > 0 && c.Fence <= one.Fence) {
 			want = Stale
 			continue
 		}
@@ -273,7 +273,7 @@ func (l *leasesModel) check(t *rapid.T) {
 	for _, one := range l.is {
 		first = min(first, one.Until)
 	}
-	if until, ok := s.NextLeaseEnd(l.queue); ok != (len(l.is) > 0) || ok && until != first {
+	if until, ok := s.NextLeaseEnd(l.queue); ok != (len(l.is) > 0) || (ok && until != first) {
 		t.Fatalf("next to end %d, %v, want %d", until, ok, first)
 	}
 }

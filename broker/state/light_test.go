@@ -200,7 +200,7 @@ func TestLightOffsetByTime(t *testing.T) {
 		}
 	}
 	for at, want := range []int64{-1, 10, 20, 30, 40, -1} {
-		if got, err := rd.LightStoreTime("q", offset.Queue(at)); errors.Is(err, commitlog.ErrNotFound) != (want < 0) || want >= 0 && got != want {
+		if got, err := rd.LightStoreTime("q", offset.Queue(at)); errors.Is(err, commitlog.ErrNotFound) != (want < 0) || (want >= 0 && got != want) {
 			t.Errorf("offset %d has the time %d, want %d; %v", at, got, want, err)
 		}
 	}

@@ -71,7 +71,7 @@ func TestRenumberingMovesQueuesWithTheirConsumers(t *testing.T) {
 	}
 	for name, queue := range map[string]int32{"T": 1, "gone": 0, "later": 0} {
 		r := m.must(send(m.createTopic(name, 2).ID, queue, 1, "new"))
-		if at, _, ok := m.state.ConsumerOffset("pull", name, queue); r.Queue < clock || ok && at != r.Queue {
+		if at, _, ok := m.state.ConsumerOffset("pull", name, queue); r.Queue < clock || (ok && at != r.Queue) {
 			t.Errorf("queue %d of %s begins at %d, its group at %d", queue, name, r.Queue, at)
 		}
 	}

@@ -62,7 +62,7 @@ func (r *run) sameTransactions(t *rapid.T) {
 	var open []offset.Queue
 	for at := offset.Queue(0); at < halves; at++ {
 		checks, is := r.m.state.Waits(HalfMessages, at)
-		if is == r.w.ended[at] || is && checks != r.w.checks[at] {
+		if is == r.w.ended[at] || (is && checks != r.w.checks[at]) {
 			t.Fatalf("half message %d is open: %v, checked %d times, want %v, %d", at, is, checks, !r.w.ended[at], r.w.checks[at])
 		}
 		if is {

@@ -129,7 +129,7 @@ func (c *conversion) hosts(given []string) (missing []string) {
 		c.note("brokerIP1", "not set, and the Controller is on loopback: the members are on 127.0.0.1. For clients on other machines, convert with --hosts")
 	}
 	for _, f := range c.files {
-		if f.value("brokerIP1") != "" || f.isOn("enableDLegerCommitLog") && f.value("dLegerPeers") != "" {
+		if f.value("brokerIP1") != "" || (f.isOn("enableDLegerCommitLog") && f.value("dLegerPeers") != "") {
 			continue
 		}
 		if len(given) == 0 {

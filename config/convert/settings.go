@@ -56,7 +56,7 @@ func (c *conversion) take(s *setting) {
 }
 
 func (c *conversion) set(block any, s *setting, e *entry) {
-	if e == nil || e.key == "namesrvAddr" && e.value == "" { // an empty list is the same as none
+	if e == nil || (e.key == "namesrvAddr" && e.value == "") { // an empty list is the same as none
 		return
 	}
 	if _, isNumber := strconv.Atoi(e.value); e.trailed && isNumber == nil {

@@ -18,7 +18,7 @@ func PlanReplay(ctx context.Context, a *client.Admin, group string, scope Scope)
 		return nil, err
 	}
 	for _, skips := range instances.Skips {
-		if skips.Light || scope.Topic != "" && scope.Topic != skips.Topic {
+		if skips.Light || (scope.Topic != "" && scope.Topic != skips.Topic) {
 			continue
 		}
 		queues, err := ConsumerLag(ctx, a, group, skips.Topic)

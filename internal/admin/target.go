@@ -115,7 +115,7 @@ func (s *Scope) ParseQueue(text string) error {
 		broker, number = "", text
 	}
 	n, err := strconv.ParseUint(number, 10, 31)
-	if err != nil || named && broker == "" {
+	if err != nil || (named && broker == "") {
 		return fmt.Errorf("%q is not a queue; use its number, or BROKER/NUMBER", text)
 	}
 	s.Broker, s.QueueID = broker, int32(n)

@@ -68,7 +68,7 @@ func CheckNodes(groups []Group) (found []Finding) {
 func checkLeader(g *Group) []Finding {
 	switch l := g.Leader; {
 	case l == nil && g.LeaderHidden:
-	case l == nil || !l.Serving && !l.isOutranked():
+	case l == nil || (!l.Serving && !l.isOutranked()):
 		return []Finding{NoLeader.Find("group", g.Name)}
 	case len(l.NameServers) > 0 && !l.isRegistered(), l.isOutranked():
 		var reasons []string

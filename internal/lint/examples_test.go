@@ -39,7 +39,7 @@ func containsExcerpt(text, excerpt string) bool {
 	lines, want := slices.Collect(strings.Lines(text)), slices.Collect(strings.Lines(excerpt))
 	for i := 0; len(want) > 0 && i+len(want) <= len(lines); i++ {
 		indent, found := strings.CutSuffix(lines[i], want[0])
-		same := func(line, quoted string) bool { return line == indent+quoted || line == "\n" && quoted == "\n" }
+		same := func(line, quoted string) bool { return line == indent+quoted || (line == "\n" && quoted == "\n") }
 		if found && strings.TrimSpace(indent) == "" && slices.EqualFunc(lines[i:i+len(want)], want, same) {
 			return true
 		}

@@ -67,11 +67,11 @@ func proposesUncharged(f *ast.FuncDecl) (found bool) {
 		switch n := n.(type) {
 		case *ast.CallExpr:
 			name := types.ExprString(n.Fun)
-			found = found || strings.HasSuffix(name, ".End") && len(n.Args) == 2 // ingest.Pending.End
+			found = found || (strings.HasSuffix(name, ".End") && len(n.Args) == 2) // ingest.Pending.End
 			return !strings.HasSuffix(name, ".Pay")
 		case *ast.SelectorExpr:
 			name := types.ExprString(n)
-			found = found || proposes.MatchString(name) && !charges.MatchString(name)
+			found = found || (proposes.MatchString(name) && !charges.MatchString(name))
 		}
 		return true
 	})

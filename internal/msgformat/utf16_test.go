@@ -38,7 +38,7 @@ func TestEncodingsOfTheInput(t *testing.T) {
 		for _, d := range drafts {
 			got = append(got, string(d.Body))
 		}
-		if strings.Join(got, "|") != c.want || (err == nil) != (c.err == "") || err != nil && !strings.Contains(err.Error(), c.err) {
+		if strings.Join(got, "|") != c.want || (err == nil) != (c.err == "") || (err != nil && !strings.Contains(err.Error(), c.err)) {
 			t.Errorf("%s: got %q, %v", name, got, err)
 		}
 	}

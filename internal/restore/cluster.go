@@ -63,7 +63,7 @@ func FindGroups(ctx context.Context, store objectstore.Store, s Selection, liste
 	var sources []Source
 	var missing []string
 	for i, name := range groups {
-		if _, retired := c.Retired[name]; retired && i > 0 || slices.Contains(s.Without, name) {
+		if _, retired := c.Retired[name]; (retired && i > 0) || slices.Contains(s.Without, name) {
 			continue
 		}
 		archive, err := ArchiveOf(ctx, store, c, name)

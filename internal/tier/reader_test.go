@@ -130,7 +130,7 @@ func TestDamagedIndexHidesNoOtherInterval(t *testing.T) {
 		v := h.view(t, 1<<20)
 		for _, m := range h.messages {
 			err := v.reader.Await(t.Context(), func() error { _, err := readAll(v, m.Queue, m.Ordinal, 1); return err })
-			if inside := m.Unit.Position >= in.Start && m.Unit.Position < in.End; inside != IsDamage(err) || !inside && err != nil {
+			if inside := m.Unit.Position >= in.Start && m.Unit.Position < in.End; inside != IsDamage(err) || (!inside && err != nil) {
 				t.Fatalf("interval %d is lost, message at %d: %v", lost, m.Unit.Position, err)
 			}
 		}

@@ -153,7 +153,7 @@ func (h *history) check(t *testing.T, v View, do func(func() error) error) {
 			var ok bool
 			must(t, do(func() (err error) { got, ok, err = v.OrdinalByTime(k, time); return err }))
 			first, _ := slices.BinarySearchFunc(want, time, func(m Message, time int64) int { return cmp.Compare(m.StoreTime, time) })
-			if ok != (time <= h.time) || ok && got != offset.Queue(first) {
+			if ok != (time <= h.time) || (ok && got != offset.Queue(first)) {
 				t.Fatalf("ordinal of %v at %d: got %d, %v, want %d", k, time, got, ok, first)
 			}
 		}

@@ -63,7 +63,7 @@ func TestAlign(t *testing.T) {
 	} {
 		got := attributes(c.changed)
 		err := AlignRetention(attributes(c.old), got)
-		if (err != nil) != (c.want == "") || err == nil && !maps.Equal(got, attributes(c.want)) {
+		if (err != nil) != (c.want == "") || (err == nil && !maps.Equal(got, attributes(c.want))) {
 			t.Errorf("%s: got %v, %v; want %s", c.name, got, err, c.want)
 		}
 		if err == nil && IsReserveTimeInactive(got) != (c.want == "72/") {

@@ -26,7 +26,7 @@ func Until(ctx context.Context, done func() bool) error {
 // before ctx ends, so ctx.Err does not tell a retry loop whether its last attempt was cut short.
 func Expired(ctx context.Context) bool {
 	deadline, ok := ctx.Deadline()
-	return ctx.Err() != nil || ok && time.Until(deadline) < time.Millisecond
+	return ctx.Err() != nil || (ok && time.Until(deadline) < time.Millisecond)
 }
 
 // Retry is Until for an attempt that returns an error, and whether that is final. If ctx ends first, it returns the

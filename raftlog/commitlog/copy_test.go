@@ -48,7 +48,7 @@ func TestACopyIsTheLog(t *testing.T) {
 			rt.Fatal("read as that of another group:", err)
 		}
 		at := rapid.IntRange(0, b.Len()-1).Draw(rt, "at")
-		if n, err := read(b.Bytes()[:at], testGroup); n == last-first+1 || err == io.EOF && n == 0 && at > 0 {
+		if n, err := read(b.Bytes()[:at], testGroup); n == last-first+1 || (err == io.EOF && n == 0 && at > 0) {
 			rt.Fatalf("cut at %d: %d entries, then %v", at, n, err)
 		}
 		b.Bytes()[at] ^= 1

@@ -61,7 +61,7 @@ func TestChangesWhilePlacesAreRead(t *testing.T) {
 			}
 			defer whenPlacesAreRead(m, func() { must(t, tt.change(l)) })()
 			e, err := l.Entry(13)
-			if err != tt.want || err == nil && !sameEntry(e, want[12]) {
+			if err != tt.want || (err == nil && !sameEntry(e, want[12])) {
 				t.Errorf("entry 13: %v, want %v", err, tt.want)
 			}
 			for _, seg := range l.awake {

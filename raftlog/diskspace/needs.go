@@ -48,5 +48,5 @@ func (n Needs) Claim(r Report) int64 {
 
 // IsShort reports whether a leader with that disk refuses sends, or is about to.
 func (n Needs) IsShort(r Report) bool {
-	return r.Full || n.Total() > 0 && n.Left(r) < r.Reserve/4
+	return r.Full || (n.Total() > 0 && n.Left(r) < r.Reserve/4)
 }

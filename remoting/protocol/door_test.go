@@ -28,7 +28,7 @@ func TestDoorNames(t *testing.T) {
 		{"~broker-a~99999999999999999999", "~broker-a~99999999999999999999", 0, false},
 	} {
 		group, id, ok := ParseDoor(c.name)
-		if ok != c.door || id != c.id || ok && group != c.group {
+		if ok != c.door || id != c.id || (ok && group != c.group) {
 			t.Errorf("ParseDoor(%q) = %q, %d, %v", c.name, group, id, ok)
 		}
 		if ok && DoorName(group, id) != c.name {

@@ -211,10 +211,10 @@ func (h *history) checkOutcome() {
 			user, group, topic := s.Access().Texts["User:"+name], s.Group(name), s.Topic(name)
 			expect("user "+name, func(v int32) bool {
 				key := access.NewKey(password(v))
-				return user == "" && v == absent || strings.Contains(user, base64.StdEncoding.EncodeToString(key[:]))
+				return (user == "" && v == absent) || strings.Contains(user, base64.StdEncoding.EncodeToString(key[:]))
 			})
-			expect("group "+name, func(v int32) bool { return group == nil && v == absent || group != nil && group.RetryMaxTimes == v })
-			expect(g.name+" topic "+name, func(v int32) bool { return topic == nil && v == absent || topic != nil && topic.SysFlag == v })
+			expect("group "+name, func(v int32) bool { return (group == nil && v == absent) || (group != nil && group.RetryMaxTimes == v) })
+			expect(g.name+" topic "+name, func(v int32) bool { return (topic == nil && v == absent) || (topic != nil && topic.SysFlag == v) })
 		}
 		if h.acknowledged[g.name+" setting"] != absent { // otherwise it may have inherited a value
 			expect(g.name+" setting", func(v int32) bool { return s.Settings()["fileReservedTime"] == fmt.Sprint(v) })

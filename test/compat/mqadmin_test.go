@@ -107,7 +107,7 @@ func compareOptions(t *testing.T, c *ownCluster, stock *stockAdmin) {
 			run := regexp.MustCompile(`(?m)^` + command + ` (.* )?(` + short + `|` + o.long + `)\b`)
 			switch {
 			case strings.Contains(help, short+", "+o.long+" is not supported: "):
-			case !has || hasValue != o.hasValue || short != o.long && !strings.Contains(help, short+", "+o.long+"\n"):
+			case !has || hasValue != o.hasValue || (short != o.long && !strings.Contains(help, short+", "+o.long+"\n")):
 				t.Errorf("RocketMQ has %s %s %+v, and we have\n%s", command, short, o, help)
 			case short != "-n" && !run.MatchString(besides+"\n"+moreBesides) && !regexp.MustCompile(notRun).MatchString(command+" "+short):
 				t.Errorf("no line runs %s %s", command, short)

@@ -115,7 +115,7 @@ func TestAFollowerThatCutItsLogEarlyRestarts(t *testing.T) {
 				first, err := c.Client.MinOffset(c.Ctx, queueOf(g))
 				c.Must(err)
 				result, err := c.Client.NewPullConsumer(consumers).Pull(c.Ctx, client.NewPullRequest(queueOf(g), first))
-				if err != nil || first > read && then == "catches up" || len(result.Messages) == 0 { // a recovery renumbers the queue
+				if err != nil || (first > read && then == "catches up") || len(result.Messages) == 0 { // a recovery renumbers the queue
 					c.T.Errorf("a pull at the first offset, %d: %v, %v", first, result.Status, err)
 				}
 			})

@@ -82,7 +82,7 @@ func TestBrokerGroupsShareTheShortageOfADisk(t *testing.T) {
 				}
 				c.Pass(40 * time.Second)
 				each, total := c.removedBytes()
-				if c.Nodes[0].FreeBytes() < freeMin || total > missing+5*interval/2 || tt.spared >= 0 && each[tt.spared] > interval/8 {
+				if c.Nodes[0].FreeBytes() < freeMin || total > missing+5*interval/2 || (tt.spared >= 0 && each[tt.spared] > interval/8) {
 					c.T.Errorf("%v bytes were removed for %d that were missing; %d are free", each, missing, c.Nodes[0].FreeBytes())
 				}
 			})

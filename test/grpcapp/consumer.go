@@ -175,7 +175,7 @@ func (c *Consumer) postpone(s *pb.SystemProperties) {
 func (c *Consumer) retry(request func() error) {
 	for again := true; again; again = pause(c.ctx, retryPause) {
 		var r refusal
-		if err := request(); err == nil || errors.As(err, &r) && r.status.GetCode() == pb.Code_INVALID_RECEIPT_HANDLE {
+		if err := request(); err == nil || (errors.As(err, &r) && r.status.GetCode() == pb.Code_INVALID_RECEIPT_HANDLE) {
 			return
 		}
 	}

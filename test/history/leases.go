@@ -90,7 +90,7 @@ func findOutOfLine(h *History, r *report) {
 			}
 			for _, l := range leases[lane[i].Value] {
 				ready := func(before *Lease) bool {
-					return before.Settled.Begin > 0 && before.Settled.Begin < l.End || before.Begin == l.Begin
+					return (before.Settled.Begin > 0 && before.Settled.Begin < l.End) || before.Begin == l.Begin
 				}
 				before := leases[lane[i-1].Value]
 				// Retention may have removed it; then it never comes again.

@@ -28,7 +28,7 @@ func main() {
 }
 
 func run(args []string) error {
-	if len(args) < 4 || len(args) > 5 || len(args) == 5 && args[4] != "tls" {
+	if len(args) < 4 || len(args) > 5 || (len(args) == 5 && args[4] != "tls") {
 		return errUsage
 	}
 	count, err := strconv.Atoi(args[3])

@@ -187,7 +187,7 @@ func (h *liteHistory) pop(lc *liteClient, wait time.Duration) liteBatch {
 		fates, at := h.messages[m.liteTopic], int(m.receipt.QueueOffset)
 		if at == len(fates) {
 			var n int
-			if _, err := fmt.Sscanf(m.body, m.liteTopic+" %d", &n); err != nil || h.sent[m.body] && n <= h.lastSend[m.liteTopic] {
+			if _, err := fmt.Sscanf(m.body, m.liteTopic+" %d", &n); err != nil || (h.sent[m.body] && n <= h.lastSend[m.liteTopic]) {
 				h.c.T.Errorf("lite topic %s has %q after number %d", m.liteTopic, m.body, h.lastSend[m.liteTopic])
 			}
 			fates, h.lastSend[m.liteTopic] = append(fates, &liteMessageFate{body: m.body}), n
@@ -197,7 +197,7 @@ func (h *liteHistory) pop(lc *liteClient, wait time.Duration) liteBatch {
 		case at >= len(fates) || slices.ContainsFunc(fates[:at], func(f *liteMessageFate) bool { return !f.ackSent && f.attempt != attempt }):
 			h.c.T.Errorf("%s gets %q ahead of a message that is not acknowledged", attempt, m.body)
 			continue
-		case fates[at].body != m.body || !fates[at].ackedAt.IsZero() && fates[at].ackedAt.Before(began):
+		case fates[at].body != m.body || (!fates[at].ackedAt.IsZero() && fates[at].ackedAt.Before(began)):
 			h.c.T.Errorf("%s gets %q at the offset of %+v", attempt, m.body, fates[at])
 		case slices.ContainsFunc(fates, func(f *liteMessageFate) bool { return f.attempt != attempt && time.Now().Before(f.heldUntil) }):
 			h.c.T.Errorf("%s gets %q while another pop holds the lite topic", attempt, m.body)

@@ -329,7 +329,7 @@ func TestLiteLagIsAMetricAndHoldsUpARetirement(t *testing.T) {
 			resp, err := c.at().invoke(placement.CodeHoldings, nil, []byte("{}"))
 			c.Must(err)
 			if held := strings.Contains(string(resp.Body), liteParent+","); held != (want > 0) ||
-				held && !strings.Contains(string(resp.Body), fmt.Sprintf("has %d messages", want)) {
+				(held && !strings.Contains(string(resp.Body), fmt.Sprintf("has %d messages", want))) {
 				t.Errorf("with a lag of %d the broker group holds %s", want, resp.Body)
 			}
 		}

@@ -75,7 +75,7 @@ func TestNoTenantCanUseUpTheShareOfAnother(t *testing.T) {
 					return n
 				}
 				check := func(first, second string) {
-					if m, n := fill(first), fill(second); m+n > limit || n+tt.held < share || tt.held == 0 && m != limit-share {
+					if m, n := fill(first), fill(second); m+n > limit || n+tt.held < share || (tt.held == 0 && m != limit-share) {
 						t.Errorf("%s got %d of %d, and then %s got %d", first, m, limit, second, n)
 					}
 					c.Pass(25 * time.Second)

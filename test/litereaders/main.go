@@ -130,7 +130,7 @@ func (s *subscriber) invoke(ctx context.Context, code int32, h protocol.Header, 
 	for {
 		resp, err := s.client.Invoke(ctx, s.leader, code, h, body, ok...)
 		var refusal *client.ResponseError
-		if !errors.As(err, &refusal) || refusal.Code != protocol.SystemBusy && refusal.Code != protocol.ServiceNotAvailable {
+		if !errors.As(err, &refusal) || (refusal.Code != protocol.SystemBusy && refusal.Code != protocol.ServiceNotAvailable) {
 			return resp, err
 		}
 		refused.Add(1)

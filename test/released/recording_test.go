@@ -46,7 +46,7 @@ func TestOnlyAdditionsCanBeRecorded(t *testing.T) {
 			check := func(update bool, want, wantFile string) {
 				t.Helper()
 				err := recording(c.now).Check(file, update, "the command")
-				if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+				if (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
 					t.Errorf("update=%t: got %v, want %q", update, err, want)
 				}
 				if got, err := os.ReadFile(file); err != nil || string(got) != wantFile {

@@ -49,7 +49,7 @@ func (r runner) runWithin(ctx context.Context, phases []phase) (results []result
 			}
 		}
 		results = append(results, res)
-		progressed = progressed || !res.recalled && res.stage.name != build.name
+		progressed = progressed || (!res.recalled && res.stage.name != build.name)
 	}
 	return results, postponed
 }
@@ -88,7 +88,7 @@ type faultWatcher struct {
 
 func (w *faultWatcher) Write(p []byte) (int, error) {
 	w.line = append(w.line, p...)
-	w.found = w.found || w.ctx.Err() == nil && faultReport.Match(w.line)
+	w.found = w.found || (w.ctx.Err() == nil && faultReport.Match(w.line))
 	w.line = w.line[bytes.LastIndexByte(w.line, '\n')+1:]
 	return len(p), nil
 }

@@ -80,7 +80,7 @@ func (f failure) excerpt(n int) []string {
 func (r result) failuresByTest() (tests [][]failure) {
 	blamed := map[string]bool{}
 	for _, t := range r.tests { // a package ends after its tests
-		if t.outcome != "fail" || t.name == "" && blamed[t.pkg] {
+		if t.outcome != "fail" || (t.name == "" && blamed[t.pkg]) {
 			continue
 		}
 		blamed[t.pkg] = true

@@ -217,7 +217,7 @@ func TestRestoreBeforeTheFirstInterval(t *testing.T) {
 			// Without a delay, the tier and retention may both make a first snapshot point. With two unarchived intervals the
 			// backup waits for the archive.
 			f.Delay = time.Millisecond
-			if strings.Contains(r.Name, "/intervals/") || r.Method == "Put" && strings.Contains(r.Name, "/log/") && failChunk.Swap(false) {
+			if strings.Contains(r.Name, "/intervals/") || (r.Method == "Put" && strings.Contains(r.Name, "/log/") && failChunk.Swap(false)) {
 				f.Err = errOutage
 			}
 			return f

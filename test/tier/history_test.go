@@ -593,7 +593,7 @@ func (h *history) brokenPromise() string {
 		}
 	}
 	for _, p := range h.promised {
-		if n := times[[2]string{p.topic, p.number}]; n > p.timesMax || n < p.timesMin && (p.topicID == 0 || s.TopicByID(p.topicID) != nil) {
+		if n := times[[2]string{p.topic, p.number}]; n > p.timesMax || (n < p.timesMin && (p.topicID == 0 || s.TopicByID(p.topicID) != nil)) {
 			return fmt.Sprintf("%+v: the message is there %d times", p, n)
 		}
 	}

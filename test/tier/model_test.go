@@ -47,7 +47,7 @@ func (q modelQueue) between(from, end offset.Queue) []modelMessage {
 func (q modelQueue) offsetByTime(r offset.Range, timestamp int64, upper bool) offset.Queue {
 	at := r.Min
 	for _, m := range q.between(r.Min, r.Max) {
-		if m.StoreTimestamp < timestamp || upper && m.StoreTimestamp == timestamp {
+		if m.StoreTimestamp < timestamp || (upper && m.StoreTimestamp == timestamp) {
 			at++
 		}
 	}

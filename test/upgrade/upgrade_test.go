@@ -39,7 +39,7 @@ func TestAGroupIsUpgradedWhileItRuns(t *testing.T) {
 				g.replace(name, old.program) // a new one leads it from now on
 				g.goesOn()
 			}
-			if levels := g.levels(); slices.Max(levels) > old.level || rises && g.logged(raised) > 0 {
+			if levels := g.levels(); slices.Max(levels) > old.level || (rises && g.logged(raised) > 0) {
 				t.Fatalf("the feature level has risen (%v), but only %v are new", levels, done)
 			}
 			g.refuses(b, done)

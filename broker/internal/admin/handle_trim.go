@@ -39,7 +39,7 @@ func (h *trimmer) trim(r *rpc.Request) error {
 		return rpc.Refuse(rpc.ErrBadParameter, "request does not decode: %s", err)
 	case len(below) > int(t.Queues()):
 		return rpc.Refuse(rpc.ErrBadParameter, "topic %s has only %d queues", t.Name, t.Queues())
-	case message.IsSystemTopic(t.Name) && t.Name != message.TraceTopic || t.Compacted():
+	case (message.IsSystemTopic(t.Name) && t.Name != message.TraceTopic) || t.Compacted():
 		return rpc.Refuse(rpc.ErrBadParameter, "system topics and compacted topics cannot be trimmed")
 	case h.State.FeatureLevel() < state.LevelExpire:
 		return rpc.Refuse(rpc.ErrIllegal, "topics can be trimmed when every member of this broker group runs release 0.6 or later")

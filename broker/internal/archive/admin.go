@@ -83,7 +83,7 @@ func (a *Archiver) TakeOver(ctx context.Context) error {
 		return err
 	}
 	last, err := tier.LastOwner(ctx, a.Store, archive.Name)
-	if err != nil || last == archive.Owner && archive.OwnedBy(a.Node.Lineage()) {
+	if err != nil || (last == archive.Owner && archive.OwnedBy(a.Node.Lineage())) {
 		return err
 	}
 	return a.claim(ctx, archive.Name, max(last, archive.Owner))

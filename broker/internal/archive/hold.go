@@ -69,7 +69,7 @@ func (h *LogHold) PermitRemoval(ctx context.Context, limits retention.Limits, v 
 	_, diskShort := limits.IgnoringHolds(v)
 	urgent := (diskShort || a.Node.Status().SendsRefused != "") && !h.unanswered.IsZero() && time.Since(h.unanswered) >= listingPatience
 	err := h.list(ctx, archive, end.Index)
-	if loses(awaitingRepair(a)) || h.last != nil && h.last.suspect.Load() {
+	if loses(awaitingRepair(a)) || (h.last != nil && h.last.suspect.Load()) {
 		return false
 	}
 	if err != nil && urgent {

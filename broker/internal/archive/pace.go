@@ -44,7 +44,7 @@ func (p *pacer) wait(ctx context.Context, size int) bool {
 // rateFor returns the bytes per second at which the interval that ends at a snapshot point is to be uploaded now.
 func (a *Archiver) rateFor(end state.Boundary) int64 {
 	free := a.DiskFree()
-	if a.Node.Status().SendsRefused != "" || free >= 0 && free < a.Settings.Config().DiskFreeMin {
+	if a.Node.Status().SendsRefused != "" || (free >= 0 && free < a.Settings.Config().DiskFreeMin) {
 		return a.UploadRate // retention can free nothing before the upload ends
 	}
 	return relaxedRate(a.State.Boundaries(), end, a.UploadRate)

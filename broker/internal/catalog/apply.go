@@ -223,7 +223,7 @@ func (u *update) consumerGroup(l *commandList, rec *state.CatalogRecord) error {
 // subscription marks a consumer group as subscribed if this broker group does not have the topic, or got it after the
 // subscription (invariant 3). For an older topic, package offsets decides where it starts.
 func (u *update) subscription(l *commandList, rec *state.CatalogRecord) error {
-	if held := u.held(rec.CatalogKey); rec.Value == "" || held != nil && *held == *rec {
+	if held := u.held(rec.CatalogKey); rec.Value == "" || (held != nil && *held == *rec) {
 		return nil
 	}
 	since, err := strconv.ParseUint(rec.Value, 10, 64)

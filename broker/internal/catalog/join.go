@@ -41,7 +41,7 @@ func (c *Catalog) Join(ctx context.Context) {
 		if err == nil && s.server == nil && resp.Epoch != c.position().Epoch {
 			err = s.startCopy(resp.Epoch)
 		}
-		if err != nil || s.server != nil && !c.hasIdentity() {
+		if err != nil || (s.server != nil && !c.hasIdentity()) {
 			return err
 		}
 		return s.sync(ctx)

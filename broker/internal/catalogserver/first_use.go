@@ -19,7 +19,7 @@ import (
 func (s *Server) areUpgraded(groups []string) bool {
 	return s.hasIdentity() && !slices.ContainsFunc(s.state.Catalog().Records(KindBrokerGroup), func(group *state.CatalogRecord) bool {
 		upgraded, known := s.upgraded.Load(group.Name)
-		return upgraded == false || !known && slices.Contains(groups, group.Name)
+		return upgraded == false || (!known && slices.Contains(groups, group.Name))
 	})
 }
 
@@ -51,7 +51,7 @@ func (s *Server) planFirstUse(req *Request) (records []*state.CatalogRecord, _ e
 		return nil, nil
 	}
 	for group, rec := range held {
-		if is := describe(rec); is.Selector == topicattr.Undecided || is.Layout == "" && group == req.Group {
+		if is := describe(rec); is.Selector == topicattr.Undecided || (is.Layout == "" && group == req.Group) {
 			t := decodeTopic(rec)
 			t.Attributes = topicattr.With(t.Attributes, topicattr.AttributeSelector, string(wish.Selector))
 			records = append(records, encode(rec.CatalogKey, t))
@@ -71,7 +71,7 @@ func (s *Server) placeEverywhere(topic *state.CatalogRecord) (records []*state.C
 		switch upgraded, known := s.upgraded.Load(group.Name); {
 		case open && !known && time.Since(s.began) < 2*WatchTime: // it may not have found this leader yet
 			return nil, errBusy
-		case open && upgraded == true || group.Name == topic.Scope:
+		case (open && upgraded == true) || group.Name == topic.Scope:
 			records = append(records, &state.CatalogRecord{CatalogKey: state.CatalogKey{Kind: KindTopic, Scope: group.Name, Name: topic.Name}, Value: topic.Value})
 		}
 	}

@@ -301,7 +301,7 @@ func (s *Server) Tidy(since state.CatalogPosition) (state.CatalogPosition, error
 		}
 	}
 	for _, op := range Operations(catalog) {
-		if op.InProgress() && len(changes) > 0 || isExpired(op) {
+		if (op.InProgress() && len(changes) > 0) || isExpired(op) {
 			subjects[op.Subject] = true
 		}
 	}

@@ -150,7 +150,7 @@ func Concerns(k state.CatalogKey, group string) bool { return k.Scope == "" || k
 func (s *Server) copiedBy(req *Request) func(*state.CatalogRecord) bool {
 	full := req.Full && s.hasIdentity()
 	return func(rec *state.CatalogRecord) bool {
-		return Concerns(rec.CatalogKey, req.Group) || full && rec.Scope != localScope
+		return Concerns(rec.CatalogKey, req.Group) || (full && rec.Scope != localScope)
 	}
 }
 
@@ -190,7 +190,7 @@ func (s *Server) fetch(ctx context.Context, req *Request) (*Response, error) {
 func (s *Server) changesAfter(revision uint64, req *Request) *Response {
 	full := req.Full && s.hasIdentity()
 	p, changes := s.state.Catalog().Changes(revision)
-	resp := &Response{Complete: revision == 0 || revision < p.Horizon || full && req.Partial}
+	resp := &Response{Complete: revision == 0 || revision < p.Horizon || (full && req.Partial)}
 	if resp.Complete {
 		p, changes = s.state.Catalog().Changes(0)
 	}

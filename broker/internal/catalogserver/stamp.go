@@ -63,7 +63,7 @@ func (s *Server) stamps(records []*state.CatalogRecord) (stamps []*state.Catalog
 		old := s.state.Catalog().Get(k)
 		needed := old != nil || rec.Value == ""
 		if s.changesNothing(rec) {
-			needed = rec.Kind == KindSetting || rec.Value == "" && isRevocable(rec.CatalogKey)
+			needed = rec.Kind == KindSetting || (rec.Value == "" && isRevocable(rec.CatalogKey))
 		}
 		if needed && !IsBookkeeping(rec.CatalogKey) {
 			stamps = append(stamps, encode(k, decode[stamp](old).renewed(rec)))

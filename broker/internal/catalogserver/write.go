@@ -57,7 +57,7 @@ func (s *Server) changesNothing(rec *state.CatalogRecord) bool {
 	if old == nil || rec.Value == "" {
 		return old == nil && rec.Value == ""
 	}
-	return rec.Kind == KindSubscription || rec.Kind != KindTopic && rec.Value == old.Value
+	return rec.Kind == KindSubscription || (rec.Kind != KindTopic && rec.Value == old.Value)
 }
 
 func (s *Server) checkLimits(records []*state.CatalogRecord) error {

@@ -55,7 +55,7 @@ func RecentSkips(s *state.State, group string, now time.Time) []protocol.Skips {
 // retainedSkips returns the skips of one queue, or nothing if none of those messages is stored any more.
 func retainedSkips(s *state.State, broker string, k instances.Key, skips instances.Skips) []protocol.Skips {
 	t := s.Topic(k.Topic)
-	if skips.Count == 0 || t != nil && k.Queue >= t.ReadQueues {
+	if skips.Count == 0 || (t != nil && k.Queue >= t.ReadQueues) {
 		return nil
 	}
 	var held offset.Range

@@ -303,7 +303,7 @@ func (g *consumerGroup) instancesWithID(clientID string) []*Client {
 			continue
 		}
 		same := append(byMember[stream], ch)
-		if byMember[stream] = same; len(same) > len(most) || len(same) == len(most) && stream == nil {
+		if byMember[stream] = same; len(same) > len(most) || (len(same) == len(most) && stream == nil) {
 			most = same
 		}
 	}

@@ -51,7 +51,7 @@ func (c *Registry) hasOtherUser(r *rpc.Request, group, clientID string) bool {
 		return false
 	}
 	own := func(ch *Client) bool {
-		return ch.Conn.ID() == r.Conn.ID() || r.Forwarded && ch.Conn.RemoteAddr() == r.Client
+		return ch.Conn.ID() == r.Conn.ID() || (r.Forwarded && ch.Conn.RemoteAddr() == r.Client)
 	}
 	foreign := func(ch *Client) bool {
 		user := ch.Account.UserName()

@@ -20,7 +20,7 @@ const inventoryPage = 20_000
 // set.
 func compared(records []*state.CatalogRecord) []*state.CatalogRecord {
 	return slices.DeleteFunc(slices.Clone(records), func(rec *state.CatalogRecord) bool {
-		return rec.Scope != "" || rec.Kind == catalogserver.KindSetting && rec.Value == "false"
+		return rec.Scope != "" || (rec.Kind == catalogserver.KindSetting && rec.Value == "false")
 	})
 }
 

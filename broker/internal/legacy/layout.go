@@ -85,7 +85,7 @@ func (d OnDemand) apply(command *layout.Command) (l *layout.Layout, store bool, 
 	if l = cmp.Or(next, l); d.Stored == nil {
 		l.ID = rand.Text()
 	}
-	return l, next != nil || d.Stored == nil && own.Cached != nil, err // an adoption may have dropped the layout
+	return l, next != nil || (d.Stored == nil && own.Cached != nil), err // an adoption may have dropped the layout
 }
 
 // currentLayout returns the layout that commands start from: the stored one, or else the cached one of the reporting

@@ -243,7 +243,7 @@ func (h *popHandler) attempt(messages state.MessageReader, p *pop) (pause time.D
 		return atOnce, h.setInitialOffset(p)
 	case exhausted >= 0:
 		return atOnce, h.Leases.MoveNow(p.term, h.ChargedTo(p.r), messages, lease.InLightQueue(q, p.group.Name).Popped(c.Leases[exhausted]))
-	case len(again) > 0 || room > 0 && c.Next < q.Next:
+	case len(again) > 0 || (room > 0 && c.Next < q.Next):
 		return h.lease(messages, p, now)
 	}
 	if at, waits := c.ReadyAt(q, p.ordered); waits {

@@ -90,7 +90,7 @@ func (s *Queues) MayReceive(r *rpc.Request, q *Queue) error {
 // IsParentOf reports whether q has the parent of a queue that was read afterwards. If not, the client's permission has
 // to be checked again.
 func (q *Queue) IsParentOf(read *state.LightBatch) bool {
-	return read.Queue.Parent == 0 || q.Topic != nil && q.Topic.ID == read.Queue.Parent
+	return read.Queue.Parent == 0 || (q.Topic != nil && q.Topic.ID == read.Queue.Parent)
 }
 
 // Group returns the consumer group with which a client reads light queues, or nil if it must be created first.

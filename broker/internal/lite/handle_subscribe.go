@@ -209,7 +209,7 @@ func checkOffsetOption(o *protocol.LiteOffsetOption) error {
 	case o == nil:
 	case !slices.Contains([]string{protocol.LiteOffsetPolicy, protocol.LiteOffsetAt, protocol.LiteOffsetTail, protocol.LiteOffsetTimestamp}, o.Type):
 		return rpc.Refuse(rpc.ErrBadParameter, "offsetOption has the type %q, allowed are POLICY, OFFSET, TAIL_N and TIMESTAMP", rpc.Truncate(o.Type))
-	case o.Value < 0 || o.Type == protocol.LiteOffsetPolicy && o.Value > protocol.LitePolicyMax:
+	case o.Value < 0 || (o.Type == protocol.LiteOffsetPolicy && o.Value > protocol.LitePolicyMax):
 		return rpc.Refuse(rpc.ErrBadParameter, "offsetOption of type %s cannot have the value %d", o.Type, o.Value)
 	}
 	return nil

@@ -31,7 +31,7 @@ func IsOtherMessage(s *state.State, m *message.Message, topic string, ids ...str
 			otherID = true
 		}
 	}
-	return otherID || topic != "" && !isTopicOf(m, topic)
+	return otherID || (topic != "" && !isTopicOf(m, topic))
 }
 
 // isTopicOf reports whether a client may know m under this topic name. Clients omit their namespace, and name a retried

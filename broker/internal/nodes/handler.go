@@ -171,7 +171,7 @@ func (c *coordinator) execute(command *layout.Command, dryRun bool) (*layout.Sta
 	c.writing.Lock()
 	defer c.writing.Unlock()
 	observed := c.observe()
-	if !observed.Reconciles || c.Catalog.Epoch() == "" && command.IsZero() {
+	if !observed.Reconciles || (c.Catalog.Epoch() == "" && command.IsZero()) {
 		observed.Reconciles = false
 		return c.executeOnDemand(command, dryRun, observed)
 	}

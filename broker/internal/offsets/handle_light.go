@@ -72,7 +72,7 @@ func (h *lightOffsets) reset(r *rpc.Request) error {
 		return err
 	case topics.LightReader(h.State, header.Group) == nil:
 		return rpc.Refuse(rpc.ErrNoGroup, "%s", protocol.RemarkNoSubscriptionGroup(rpc.Truncate(header.Group)))
-	case header.QueueID > 0 || header.QueueID == 0 && !h.isLightQueue(header.Topic):
+	case header.QueueID > 0 || (header.QueueID == 0 && !h.isLightQueue(header.Topic)):
 		return rpc.Refuse(rpc.ErrBadParameter, "consumer group %s has no offsets in the queues of topic %s. Reset all its lite topics or light queues "+
 			"by time, or one as queue 0 of the topic %%LMQ%%$%[2]s$NAME or %%LMQ%%NAME", header.Group, rpc.Truncate(header.Topic))
 	}

@@ -38,7 +38,7 @@ func (in *Initial) lacksNote(c *protocol.ConsumerData, s *protocol.SubscriptionD
 		return false
 	}
 	rec, _ := in.State.Subscription(c.GroupName, s.Topic)
-	hasFilter := rec.Has(clients.FilterOf(s)) || rec.Has(subscription.Unknown) && len(rec.Current()) == subscription.FiltersMax
+	hasFilter := rec.Has(clients.FilterOf(s)) || (rec.Has(subscription.Unknown) && len(rec.Current()) == subscription.FiltersMax)
 	stopsBroadcasting := rec.Broadcast && c.MessageModel != clients.ModelBroadcasting
 	return rec.Status != subscription.Active || !hasFilter || stopsBroadcasting
 }

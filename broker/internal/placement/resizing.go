@@ -14,7 +14,7 @@ import (
 // "" if it has no valid one.
 func Unfinished(s *state.State, epoch string) []*placement.Operation {
 	all := slices.DeleteFunc(catalogserver.Operations(s.Catalog()), func(op *placement.Operation) bool {
-		return epoch == "" || !op.InProgress() && op.State() != placement.Failed
+		return epoch == "" || (!op.InProgress() && op.State() != placement.Failed)
 	})
 	slices.SortFunc(all, func(a, b *placement.Operation) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Group, b.Group))

@@ -136,7 +136,7 @@ func (sc *scanner) scanRouted(b *batch, q *queue, floor, end offset.Queue) error
 		if err := sc.scanRange(b, q, floor, covered); err != nil || covered == end || !b.hasRoom() {
 			return err
 		}
-		if len(b.parts) > parts || extended && b.timeSliceOver() {
+		if len(b.parts) > parts || (extended && b.timeSliceOver()) {
 			b.incomplete = true
 			return nil
 		}

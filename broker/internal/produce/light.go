@@ -126,7 +126,7 @@ func (d *draft) lightQueuesOf(s *sender, properties *string) ([]string, error) {
 	*properties = message.RemoveProperty(*properties, ingest.PropertyReserved)
 	// The light queues of a retry or a resend have had the message. A resend does join its lite topic, because lite
 	// consumers would not see it otherwise.
-	dispatch := d.intent == publish || d.intent == migration && s.State.FeatureLevel() >= state.LevelSafeguards
+	dispatch := d.intent == publish || (d.intent == migration && s.State.FeatureLevel() >= state.LevelSafeguards)
 	names, err := msginfo.LightQueues(d.Topic, *properties, dispatch)
 	if d.intent.isCopy() {
 		names, err = slices.DeleteFunc(names, func(name string) bool { return !d.canJoin(s, name) }), nil

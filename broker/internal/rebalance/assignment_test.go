@@ -36,7 +36,7 @@ func TestQueuesAreSharedOut(t *testing.T) {
 							if whole := (protocol.MessageQueue{Topic: q.Topic, BrokerName: q.BrokerName, QueueID: protocol.AnyQueue}); times[whole] == clients {
 								continue
 							}
-							if n == 0 && clients <= queues || mode == protocol.ModePull && n != 1 {
+							if (n == 0 && clients <= queues) || (mode == protocol.ModePull && n != 1) {
 								t.Errorf("%s, %s: %d queues, %d clients, %d others: queue %v has %d readers", mode, strategy, queues, clients, share, q, n)
 							}
 						}

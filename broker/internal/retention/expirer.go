@@ -109,7 +109,7 @@ func (e *expirer) run(ctx context.Context) {
 		before := plan.basis
 		e.refresh(&plan)
 		for c := range nextRound {
-			if plan.topics[c] == nil || c.hideAfter > 0 && plan.basis != before { // messages return without delay
+			if plan.topics[c] == nil || (c.hideAfter > 0 && plan.basis != before) { // messages return without delay
 				delete(nextRound, c)
 			}
 		}

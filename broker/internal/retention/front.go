@@ -80,7 +80,7 @@ func (t *Cleaner) measureFront(l Limits, v *LogView, disks diskspace.Group, full
 	case t.front.PendingBytes > 0: // the previous count applies
 		uncounted = 0
 	}
-	low := diskFull || known && room < t.front.PendingBytes
+	low := diskFull || (known && room < t.front.PendingBytes)
 	if low && !diskFull && t.front.PendingBytes > 0 && !t.headroom.IsLow() {
 		t.logger.Warn("messages are refused: the free disk space is needed to deliver delayed, scheduled or half messages, or to compact topics",
 			"node", tightest.Node, "diskFree", tightest.Free, "waitingBytes", t.front.PendingBytes)
@@ -89,7 +89,7 @@ func (t *Cleaner) measureFront(l Limits, v *LogView, disks diskspace.Group, full
 	if err != nil {
 		return 0, err
 	}
-	hasPending = hasPending || v.archive != nil && t.front.PendingBytes+uncounted > 0
+	hasPending = hasPending || (v.archive != nil && t.front.PendingBytes+uncounted > 0)
 	if known {
 		t.countAllowance(l, v, space, room, tightest.Logs())
 	}

@@ -97,7 +97,7 @@ func (e *expirer) hide(ctx context.Context, c class, topics []*state.Topic, now 
 			first = min(first, at-e.state.Origin(k))
 		}
 		first, present := max(first, e.state.FirstOrdinal(k)), e.state.FirstVisible(k)
-		if first > present && mayHideMore || first < present {
+		if (first > present && mayHideMore) || first < present {
 			changes = append(changes, state.Expiry{Queue: k, First: first})
 		}
 	}

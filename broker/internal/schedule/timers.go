@@ -82,7 +82,7 @@ type timerHeap []timer
 func (h timerHeap) Len() int { return len(h) }
 
 func (h timerHeap) Less(i, j int) bool {
-	return h[i].due < h[j].due || h[i].due == h[j].due && h[i].at < h[j].at
+	return h[i].due < h[j].due || (h[i].due == h[j].due && h[i].at < h[j].at)
 }
 
 func (h timerHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i] }

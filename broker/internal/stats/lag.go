@@ -21,10 +21,10 @@ type Lag struct {
 
 // Plus returns the sum of two lags, with the earlier OldestStored. The field Oldest remains that of l.
 func (l Lag) Plus(o Lag) Lag {
-	if l.OldestStored == 0 || o.OldestStored > 0 && o.OldestStored < l.OldestStored {
+	if l.OldestStored == 0 || (o.OldestStored > 0 && o.OldestStored < l.OldestStored) {
 		l.OldestStored = o.OldestStored
 	}
-	if l.ReadyStored == 0 || o.ReadyStored > 0 && o.ReadyStored < l.ReadyStored {
+	if l.ReadyStored == 0 || (o.ReadyStored > 0 && o.ReadyStored < l.ReadyStored) {
 		l.ReadyStored = o.ReadyStored
 	}
 	l.Messages += o.Messages

@@ -118,10 +118,10 @@ func checkQueries(t *testing.T, table *Table, list []Survivor, ordinal offset.Qu
 		table.Count(testQueue, offset.Range{Min: ordinal, Max: 1 << 40}) != int64(len(list)-below) {
 		t.Fatalf("the counts from %d differ", ordinal)
 	}
-	if s, ok := table.Next(testQueue, ordinal); ok != (below < len(list)) || ok && s != list[below] {
+	if s, ok := table.Next(testQueue, ordinal); ok != (below < len(list)) || (ok && s != list[below]) {
 		t.Fatalf("next from %d: %+v", ordinal, s)
 	}
-	if s, ok := table.Previous(testQueue, ordinal); ok != (below > 0) || ok && s != list[below-1] {
+	if s, ok := table.Previous(testQueue, ordinal); ok != (below > 0) || (ok && s != list[below-1]) {
 		t.Fatalf("previous of %d: %+v", ordinal, s)
 	}
 }

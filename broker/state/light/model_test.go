@@ -271,7 +271,7 @@ func (m *model) sweep() {
 	expired := func(q Queue) bool { return q.LastUse < m.steady.now-3000 }
 	m.both(func(f *fixture) { f.sweep(Sweep{Expired: expired}, m.gone) })
 	for name, q := range m.queues {
-		if m.live(name) == nil || q.First == q.Next && len(q.consumers) == 0 || expired(q.Queue) {
+		if m.live(name) == nil || (q.First == q.Next && len(q.consumers) == 0) || expired(q.Queue) {
 			m.remove(name)
 			continue
 		}
@@ -345,7 +345,7 @@ func (m *model) check() {
 		if got := f.Consumers(name, "", 10); !reflect.DeepEqual(got, want) {
 			m.Fatalf("%s has the consumers %+v, want %+v", name, got, want)
 		}
-		if c := q.consumers["g"]; c == nil && q.First < q.Next || c != nil && c.committed() < q.Next {
+		if c := q.consumers["g"]; (c == nil && q.First < q.Next) || (c != nil && c.committed() < q.Next) {
 			unread = append(unread, name)
 		}
 	}

@@ -103,7 +103,7 @@ func (s *slots) restore(key, record []byte, valid func(value []byte) bool) bool 
 	b, r := block{data: make([]byte, 0, len(record))}, reader{src: record}
 	for slot := range b.ends {
 		value := r.text()
-		r.require(len(value) == 0 || len(value) <= NameBytesMax && valid(value))
+		r.require(len(value) == 0 || (len(value) <= NameBytesMax && valid(value)))
 		b.data = append(b.data, value...)
 		b.ends[slot] = uint16(len(b.data))
 	}

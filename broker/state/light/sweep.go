@@ -75,7 +75,7 @@ func (t *Table) candidates(from uint32, groupTime int64) (all []candidate, more 
 			var buffer [runLength]Reference
 			c.oldest = t.run(buffer[:0], id, &h, h.first)[0]
 		}
-		if h.first == h.next || short && h.first < h.runStart(h.next) {
+		if h.first == h.next || (short && h.first < h.runStart(h.next)) {
 			var read offset.Queue
 			if read, c.hasConsumers = t.readByAll(id, &h); c.hasConsumers {
 				c.read = h.origin + h.runStart(read-h.origin)

@@ -128,7 +128,7 @@ func (r *reader) list() []string {
 	names := make([]string, count)
 	for i := range names {
 		names[i] = r.string()
-		r.bad = r.bad || i > 0 && names[i] <= names[i-1]
+		r.bad = r.bad || (i > 0 && names[i] <= names[i-1])
 	}
 	return names
 }

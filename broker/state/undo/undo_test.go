@@ -27,7 +27,7 @@ func TestHistoryCoversEveryRecentRetentionAndEnds(t *testing.T) {
 					want = max(want, f.retention)
 				}
 			}
-			if got := h.Longest(later, period); got < want || got > want && len(all) <= formerMax {
+			if got := h.Longest(later, period); got < want || (got > want && len(all) <= formerMax) {
 				t.Fatalf("longest is %d, want %d", got, want)
 			}
 		}

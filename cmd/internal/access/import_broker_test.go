@@ -89,7 +89,7 @@ func (b *importedBroker) store(t *testing.T, topic, properties string) *strings.
 // storedTopic is the topic whose permissions apply to a request. Nobody can send to the topics of scheduled and half
 // messages, or start a transaction on a retry topic, so those requests locate a message that was sent to orders.
 func storedTopic(d decision) string {
-	if d.is("33 36 37") && message.IsForbiddenTarget(d.topic) || d.is("37") && message.IsRetryTopic(d.topic) {
+	if (d.is("33 36 37") && message.IsForbiddenTarget(d.topic)) || (d.is("37") && message.IsRetryTopic(d.topic)) {
 		return "orders"
 	}
 	return d.topic

@@ -82,7 +82,7 @@ func (table *decisionTable) hasPermission(d decision) bool {
 	case d.is("320 324 325 370 37"):
 		return pub || topic == replyTopic
 	case d.is("351"):
-		return pub && topic != message.TraceTopic || sub // sending traces needs no permission
+		return (pub && topic != message.TraceTopic) || sub // sending traces needs no permission
 	}
 	return sub && !table.denied[decision{d.account, "38", "", d.group}]
 }

@@ -247,7 +247,7 @@ func javaInteger(text string) (string, bool) {
 		}
 		n.Mul(n, big.NewInt(60)).Add(n, big.NewInt(digit*int64(n.Sign())))
 	}
-	return n.String(), n.IsInt64() && n.Int64() == int64(int32(n.Int64())) || len(parts) == 1 // SnakeYAML overflows beyond 32 bits in base 60
+	return n.String(), (n.IsInt64() && n.Int64() == int64(int32(n.Int64()))) || len(parts) == 1 // SnakeYAML overflows beyond 32 bits in base 60
 }
 
 // javaDouble converts a number as Double.toString does. It reports false where Java uses an exponent, because the

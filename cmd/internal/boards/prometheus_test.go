@@ -255,7 +255,7 @@ func checkRules(t *testing.T, prometheus string) {
 		t.Fatalf("rules = %+v, %v", answer, err)
 	}
 	for _, r := range answer.Data.Groups[0].Rules {
-		if r.Health != "ok" || r.Name == "RaftmqDeadLetters" && r.State != "firing" {
+		if r.Health != "ok" || (r.Name == "RaftmqDeadLetters" && r.State != "firing") {
 			t.Errorf("rule %s is %s %s: %s", r.Name, r.Health, r.State, r.LastError)
 		}
 	}

@@ -109,7 +109,7 @@ func remoteCommandLines(t *testing.T, address string) (lines [][]string) {
 				flags = append(flags, "--"+flag, address)
 			}
 		}
-		if slices.Contains(local, name) || flags == nil && name != "migrate" {
+		if slices.Contains(local, name) || (flags == nil && name != "migrate") {
 			continue
 		}
 		if c.Flag("timeout") != nil {

@@ -90,7 +90,7 @@ func (p *commandSource) tableHeader(n ast.Node) []string {
 				continue // a format
 			}
 			for cell := range strings.SplitSeq(text, "\t") {
-				if columnTitle.MatchString(cell) || cell != "" && columns != nil {
+				if columnTitle.MatchString(cell) || (cell != "" && columns != nil) {
 					columns = append(columns, cell)
 				}
 			}

@@ -148,7 +148,7 @@ func useLightQueuesByHand(t *testing.T, namesrv string) {
 		{"group create gateways --lite-parent=", 0, "exists", "lite topics"},
 	} {
 		r := raftmqWith(t, nil, "", append(strings.Fields(step.args), "-n", namesrv)...)
-		if out := r.Stdout + r.Stderr; r.Code != step.code || !strings.Contains(out, step.has) || step.lacks != "" && strings.Contains(out, step.lacks) {
+		if out := r.Stdout + r.Stderr; r.Code != step.code || !strings.Contains(out, step.has) || (step.lacks != "" && strings.Contains(out, step.lacks)) {
 			t.Errorf("%s: %+v", step.args, r)
 		}
 	}

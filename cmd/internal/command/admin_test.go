@@ -23,7 +23,7 @@ func TestAdminPortsSelectTheirBrokerGroup(t *testing.T) {
 		"also a node of an unseen one":  {&Admin{Addresses: []string{"n0:8082", "n3:8082"}}, ExitUsage},
 		"the whole cluster, through -n": {&Admin{Namesrv: "ns:9876"}, ExitUsage},
 	} {
-		if group, err := tt.flags.TheGroup(found); invocation.ExitCode(err) != tt.code || err == nil && group != "g0" {
+		if group, err := tt.flags.TheGroup(found); invocation.ExitCode(err) != tt.code || (err == nil && group != "g0") {
 			t.Errorf("%s: %q, %v; want exit code %d", name, group, err, tt.code)
 		}
 	}

@@ -46,7 +46,7 @@ func Probe(ctx context.Context, address string, g Greeting) Transport {
 		return Unreached
 	}
 	err := greet(ctx, address, g, true)
-	if alert, ok := errors.AsType[*net.OpError](err); err == nil || ok && alert.Op == "remote error" { // it wants a client certificate
+	if alert, ok := errors.AsType[*net.OpError](err); err == nil || (ok && alert.Op == "remote error") { // it wants a client certificate
 		return TLSOnly
 	}
 	return Unreached

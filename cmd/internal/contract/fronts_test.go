@@ -203,7 +203,7 @@ func TestFrontsStoreTheSame(t *testing.T) {
 						c.must(line)
 					}
 					before, began, err, after := c.stored(), time.Now().Add(-time.Millisecond), f.change(c, s), c.stored()
-					if rows := c.auditRows(began); len(rows) > 1 || len(rows) == 0 && !maps.Equal(before, after) {
+					if rows := c.auditRows(began); len(rows) > 1 || (len(rows) == 0 && !maps.Equal(before, after)) {
 						c.T.Errorf("%s has the audit rows %q, want one", s.command, rows)
 					}
 					got := difference(before, after)

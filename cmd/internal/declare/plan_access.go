@@ -72,7 +72,7 @@ func (p *plan) planUser(u user, c *change) {
 			p.refuse(subject, "name", "some broker groups lack the user, so it needs password or password_file")
 		}
 	case u.Name == p.self:
-		if when = putOwnUser; old.Super && !u.Super || valueOr(u.Disabled, false) {
+		if when = putOwnUser; (old.Super && !u.Super) || valueOr(u.Disabled, false) {
 			p.refuse(subject, "name", "the user who runs this command cannot be disabled or lose super; correct the file, or run it as another user")
 		}
 	}

@@ -294,7 +294,7 @@ func (p *plan) planGrowth(ctx context.Context, t *topicPlan, layout topicattr.La
 	added := slices.DeleteFunc(slices.Clone(wanted), func(g string) bool {
 		_, has := p.topics[t.Name][g]
 		_, writable := layout[g]
-		return writable || has && t.BrokerGroups == nil
+		return writable || (has && t.BrokerGroups == nil)
 	})
 	if len(added) == 0 {
 		return nil

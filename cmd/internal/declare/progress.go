@@ -35,7 +35,7 @@ func (p *progress) add(n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.done += n
-	if since := time.Since(p.drawn); since < 100*time.Millisecond || !p.terminal && since < 2*time.Second {
+	if since := time.Since(p.drawn); since < 100*time.Millisecond || (!p.terminal && since < 2*time.Second) {
 		return
 	}
 	line := fmt.Sprintf("%s [%-*s] %d/%d", p.label, cells, strings.Repeat("=", cells*p.done/p.total), p.done, p.total)

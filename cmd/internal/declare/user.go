@@ -95,7 +95,7 @@ func (r *rule) validate(report reporter) {
 		}
 	}
 	anywhere := r.From == nil
-	report(r.At, "from", unless(anywhere || len(r.From) > 0 && !slices.Contains(r.From, ""), "it is empty; leave it out for all addresses"))
+	report(r.At, "from", unless(anywhere || (len(r.From) > 0 && !slices.Contains(r.From, "")), "it is empty; leave it out for all addresses"))
 	for i, text := range r.From {
 		source, err := access.ParseSource(text)
 		report(r.At, "from", cmp.Or(err, cidr.Check(source)))

@@ -55,7 +55,7 @@ func TestTablesHoldNoFormula(t *testing.T) {
 	}
 	for i, row := range rows[1:] {
 		for _, cell := range row {
-			if cell != "" && strings.ContainsAny(cell[:1], "=+-@\t\r") || strings.HasPrefix(cell, "＝") {
+			if (cell != "" && strings.ContainsAny(cell[:1], "=+-@\t\r")) || strings.HasPrefix(cell, "＝") {
 				t.Errorf("%q begins a formula", cell)
 			}
 		}
@@ -83,7 +83,7 @@ func TestHowToGoOnAfterAnError(t *testing.T) {
 	for want, s := range map[string]*deadletter.Resender{"2 were sent; run the command again": {},
 		"2 were sent, and would be sent twice": {Again: true}, "": {Dry: true}} {
 		got := strings.TrimPrefix(unfinished(s, 2, errors.New("no leader")).Error(), "no leader")
-		if !strings.Contains(got, want) || want == "" && got != "" {
+		if !strings.Contains(got, want) || (want == "" && got != "") {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -59,7 +59,7 @@ func (o *options) run(cmd *cobra.Command) error {
 	if err := o.output.Check(); err != nil {
 		return err
 	}
-	if o.since != "" && o.from != "" || o.follow && o.to != "" {
+	if (o.since != "" && o.from != "") || (o.follow && o.to != "") {
 		return command.Usagef("--since cannot be combined with --from, nor --follow with --to")
 	}
 	r := reader{cmd: cmd, admin: &o.admin, seen: map[string]uint64{}, waits: o.follow}

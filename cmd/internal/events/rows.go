@@ -74,7 +74,7 @@ func (r *row) text() (text string) {
 	seen := map[[4]string]bool{}
 	for _, e := range r.events {
 		change := [...]string{e.Fields["request"], e.Fields["on"], e.Fields["with"], e.Fields["changed"]}
-		if seen[change] || e.Minor && hasMajor {
+		if seen[change] || (e.Minor && hasMajor) {
 			continue
 		}
 		if seen[change] = true; text == "" {

@@ -120,7 +120,7 @@ func TestLedger(t *testing.T) {
 		if tt.excuse != nil {
 			l.allow(tt.excuse)
 		}
-		if got := l.problem("reader", tt.ordered, tt.deadLetters); !strings.Contains(got, tt.want) || tt.want == "" && got != "" {
+		if got := l.problem("reader", tt.ordered, tt.deadLetters); !strings.Contains(got, tt.want) || (tt.want == "" && got != "") {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
 		}
 	}

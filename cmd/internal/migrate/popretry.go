@@ -34,7 +34,7 @@ func (b *broker) popRetryOf(topic string) (of subscription, ok bool) {
 		if _, reads := b.offsets[subscription{topic, s.group}]; reads && hasGroup {
 			return s, true
 		}
-		if c == '+' || hasGroup && hasTopic && !ordinary {
+		if c == '+' || (hasGroup && hasTopic && !ordinary) {
 			of, ok = s, true
 		}
 	}

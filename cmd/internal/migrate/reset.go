@@ -81,7 +81,7 @@ func (l *copier) moveBack(ctx context.Context, group string, to offset.Queue) er
 	if err != nil {
 		return err
 	}
-	if at, _, err = l.m.to.CommittedOffset(ctx, group, l.to); err != nil || running == 0 && at <= to {
+	if at, _, err = l.m.to.CommittedOffset(ctx, group, l.to); err != nil || (running == 0 && at <= to) {
 		return err
 	}
 	return l.m.to.Admin().MoveGroupTo(ctx, group, l.to, to)

@@ -115,7 +115,7 @@ func (c *census) source(ctx context.Context, b *broker) (s *source, err error) {
 	if s.runtime, err = c.client.Admin().BrokerInfo(ctx, b.addr); err != nil {
 		return nil, err
 	}
-	if !b.leads || s.isRaftmq() && s.runtime["raftState"] != "leader" {
+	if !b.leads || (s.isRaftmq() && s.runtime["raftState"] != "leader") {
 		return nil, errors.New("it has no leader, and a follower may be behind")
 	}
 	if s.isRaftmq() {

@@ -9,7 +9,7 @@ import (
 // is the value of an option, it returns the kind of the value instead, such as TOPIC, and the NameServers that args
 // name.
 func Complete(args []string) (words []string, kind, namesrv string) {
-	if len(args) == 0 || len(args) == 1 && args[0] == "help" {
+	if len(args) == 0 || (len(args) == 1 && args[0] == "help") {
 		for _, c := range commands {
 			words = append(words, c.name+"\t"+c.about)
 		}

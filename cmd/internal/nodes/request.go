@@ -222,7 +222,7 @@ func (s *session) follow(status *layout.Status) error {
 	s.cmd.SetContext(ctx)
 	shown, blocked := progress{}, map[string]bool{}
 	for _, m := range status.Moves {
-		blocked[m.Group] = blocked[m.Group] || m.Blocked && !s.watch // an outage that begins later is waited out
+		blocked[m.Group] = blocked[m.Group] || (m.Blocked && !s.watch) // an outage that begins later is waited out
 	}
 	for shown.update(out, status.Moves); len(status.Moves) > 0; {
 		if !slices.ContainsFunc(status.Moves, func(m layout.MoveStatus) bool { return !m.Blocked || !blocked[m.Group] }) {

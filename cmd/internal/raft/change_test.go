@@ -82,7 +82,7 @@ func TestOutcomeOfAChangeWhoseAnswerIsLost(t *testing.T) {
 					want = 0 // the first attempt has removed it
 				}
 				args := append(strings.Fields("raft "+change), "--admin", fakeLeaders(t, tt.next))
-				if r := raftmq(t, nil, args...); r.Code != want || want != 0 && !strings.Contains(r.Stderr, tt.want) {
+				if r := raftmq(t, nil, args...); r.Code != want || (want != 0 && !strings.Contains(r.Stderr, tt.want)) {
 					t.Errorf("%+v", r)
 				}
 			})

@@ -34,7 +34,7 @@ func TestOnlyARefusedConnectionMeansStopped(t *testing.T) {
 		{"it refuses them", t.Context(), ended, ""},
 		{"nothing comes back", unanswered, ended, "n1: dial tcp"},
 	} {
-		if got := silence(tt.ctx, config.Peer{ID: "n1", Raft: tt.at.Addr().String()}); !strings.HasPrefix(got, tt.want) || tt.want == "" && got != "" {
+		if got := silence(tt.ctx, config.Peer{ID: "n1", Raft: tt.at.Addr().String()}); !strings.HasPrefix(got, tt.want) || (tt.want == "" && got != "") {
 			t.Errorf("%s: %q, want %q", tt.name, got, tt.want)
 		}
 	}

@@ -18,13 +18,13 @@ func TestServerListensOnTheAdvertisedHost(t *testing.T) {
 		c := o.base()
 		listens := map[string]string{"NameServer": c.Namesrv.Listen, "broker": c.Brokers[0].Bind(c.Brokers[0].Peers[0].Client)}
 		for who, address := range listens {
-			if at, _, err := config.SplitAddress(address); err != nil || at != "" && at != host {
+			if at, _, err := config.SplitAddress(address); err != nil || (at != "" && at != host) {
 				t.Errorf("--host %s: the %s listens at %s (%v)", host, who, address, err)
 			}
 		}
 		registers, _, err := config.SplitAddress(c.Namesrv.Addrs[0])
 		at, _, _ := config.SplitAddress(c.Namesrv.Listen)
-		if err != nil || at != "" && at != registers || !config.IsLoopback(registers) {
+		if err != nil || (at != "" && at != registers) || !config.IsLoopback(registers) {
 			t.Errorf("--host %s: the broker registers at %s, the NameServer listens at %s", host, c.Namesrv.Addrs[0], c.Namesrv.Listen)
 		}
 	}

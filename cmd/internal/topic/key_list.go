@@ -36,7 +36,7 @@ type propertyList map[string]string
 func (p *propertyList) Set(text string) error {
 	var pairs keyList
 	err := pairs.Set(text)
-	isList := strings.HasPrefix(text, `"`) || len(pairs) > 1 && !strings.ContainsAny(text, "\r\n")
+	isList := strings.HasPrefix(text, `"`) || (len(pairs) > 1 && !strings.ContainsAny(text, "\r\n"))
 	if err != nil || !isList || slices.ContainsFunc(pairs, func(pair string) bool { return !strings.Contains(pair, "=") }) {
 		pairs = keyList{text}
 	}

@@ -80,7 +80,7 @@ func TestUnavailableQueueIsRetried(t *testing.T) {
 				}
 				return 7, nil
 			}, func() {})
-			if (err == nil) != reading || reading && at != 7 || !strings.Contains(noted.String(), "no leader") {
+			if (err == nil) != reading || (reading && at != 7) || !strings.Contains(noted.String(), "no leader") {
 				t.Errorf("%s: at %d, %v, noted %q", name, at, err, noted.String())
 			}
 		})

@@ -155,7 +155,7 @@ func (s *Resender) isUnfit(err error) bool {
 			return true
 		}
 	}
-	return client.IsCode(err, protocol.MessageIllegal) || s.ToTopic && errors.Is(err, client.ErrNoRoute)
+	return client.IsCode(err, protocol.MessageIllegal) || (s.ToTopic && errors.Is(err, client.ErrNoRoute))
 }
 
 // Sent returns how many messages this run has sent, or would send in a dry run, and how many an earlier run had sent.

@@ -54,7 +54,7 @@ type Trace struct {
 }
 
 // IsInTopic reports whether the step stored the message where all consumer groups see it.
-func (s *Step) IsInTopic() bool { return s.Kind == Stored || s.Kind == Resent && s.Group == "" }
+func (s *Step) IsInTopic() bool { return s.Kind == Stored || (s.Kind == Resent && s.Group == "") }
 
 // newTrace returns the trace for copies that are sorted by time. The newest copy that concerns a consumer group decides
 // its status, because a retry or a resend may be in another broker group than the original.

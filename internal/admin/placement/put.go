@@ -130,7 +130,7 @@ func (c Cluster) MayGrow(ctx context.Context, topic string, named bool) (bool, e
 		return false, err
 	}
 	keyed := s.groups(func(g *Status) bool { return hasTopic(g) && (g.Topic.Static || g.Topic.Ordered != "") })
-	return named && len(keyed) == 0 || s.spreads(client.TopicChange{Name: topic}, true), s.err()
+	return (named && len(keyed) == 0) || s.spreads(client.TopicChange{Name: topic}, true), s.err()
 }
 
 // putPlaced is Create, and records in the catalog that the topic was placed.

@@ -288,7 +288,7 @@ func (r *retiring) copyTopics(ctx context.Context, s *survey, topics []HeldTopic
 			if b.Perm&protocol.PermWrite == 0 && !t.ReadOnly {
 				delete(others.status, b.Name)
 			}
-			placed = placed || b.WriteQueues > 0 && others.status[b.Name] != nil
+			placed = placed || (b.WriteQueues > 0 && others.status[b.Name] != nil)
 		}
 		if placed {
 			continue

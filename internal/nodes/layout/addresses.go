@@ -35,10 +35,10 @@ func portOf(address string) int {
 
 func isLoopback(host string) bool {
 	ip, err := netip.ParseAddr(host)
-	return host == "localhost" || err == nil && ip.IsLoopback()
+	return host == "localhost" || (err == nil && ip.IsLoopback())
 }
 
-func sameMachine(a, b string) bool { return a == b || isLoopback(a) && isLoopback(b) }
+func sameMachine(a, b string) bool { return a == b || (isLoopback(a) && isLoopback(b)) }
 
 // clientPort is the port on which the member listens for clients.
 func (m *Member) clientPort() int { return portOf(cmp.Or(m.Listen, m.Client)) }

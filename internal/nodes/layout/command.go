@@ -93,7 +93,7 @@ func (o *Observed) CheckVoters(g *Group, exactly bool) error {
 		voters, listed = without(voters, m.From, m.To), without(listed, m.To)
 	}
 	// Members of an earlier layout may be missing, because the broker group was recovered. Moves replace them.
-	if len(without(voters, listed...)) > 0 || exactly && len(without(listed, voters...)) > 0 {
+	if len(without(voters, listed...)) > 0 || (exactly && len(without(listed, voters...)) > 0) {
 		return notReady("the voters of broker group %s are %s, but the cluster file lists %s; correct the file and reload it",
 			g.Name, strings.Join(voters, ", "), strings.Join(listed, ", "))
 	}
@@ -379,7 +379,7 @@ func (l draft) addGroup(asked *NewGroup, ignoreSpace bool, o *Observed) error {
 	exists := g != nil && (!g.Retired || (g.Creation != nil && !g.isCancelled()))
 	if exists && (len(nodes) == 0 || slices.Equal(nodes, g.founders())) {
 		return nil
-	} else if _, known := o.Retired[asked.Name]; known || g != nil && !g.isCancelled() {
+	} else if _, known := o.Retired[asked.Name]; known || (g != nil && !g.isCancelled()) {
 		return fmt.Errorf("the cluster has or had a broker group %s; choose another name", asked.Name)
 	}
 	if !IsName(asked.Name) {
@@ -400,7 +400,7 @@ func (l draft) addGroup(asked *NewGroup, ignoreSpace bool, o *Observed) error {
 		}
 		nodes = append(nodes, next)
 	}
-	if len(nodes)%2 == 0 && len(asked.Nodes) > 0 || len(nodes) > membersMax {
+	if (len(nodes)%2 == 0 && len(asked.Nodes) > 0) || len(nodes) > membersMax {
 		return fmt.Errorf("a broker group needs 1, 3, 5 or 7 nodes, not %d", len(nodes))
 	}
 	if g == nil {

@@ -70,7 +70,7 @@ func TestPlanProperties(t *testing.T) {
 			return
 		}
 		for _, m := range moves {
-			if g := l.Group(m.Group); !g.RunsOn(m.From) || g.RunsOn(m.To) || !balance && l.Node(m.From).State != Leaving {
+			if g := l.Group(m.Group); !g.RunsOn(m.From) || g.RunsOn(m.To) || (!balance && l.Node(m.From).State != Leaving) {
 				t.Fatalf("needless or impossible move %+v", m)
 			}
 		}

@@ -74,7 +74,7 @@ func (l draft) followLineage(g *Group, o *Observed) {
 	}
 	for i := range g.Members {
 		m := &g.Members[i]
-		leaves := m.Wish.removes() || g.Move.involves(m.Node) && g.Move.To == ""
+		leaves := m.Wish.removes() || (g.Move.involves(m.Node) && g.Move.To == "")
 		if leaves && o.member(m.Node, g.Name).Lineage == newest { // it may be the only member now
 			g.keep(m)
 		}
@@ -193,7 +193,7 @@ func (l draft) beginRemoval(g *Group, o *Observed) {
 		g.keep(last)
 	}
 	m := cmp.Or(
-		find(g.Members, func(m *Member) bool { return m.Wish == Forget || m.Wish == Remove && !o.hasData(g, m.Node) }),
+		find(g.Members, func(m *Member) bool { return m.Wish == Forget || (m.Wish == Remove && !o.hasData(g, m.Node)) }),
 		find(g.Members, func(m *Member) bool { return m.Wish == Remove }))
 	if m == nil {
 		return
@@ -234,7 +234,7 @@ func (o *Observed) isLost(g *Group) bool {
 			}
 		}
 	}
-	return !o.hasMajority(g, possible) || len(sure) > 0 && !o.hasMajority(g, sure)
+	return !o.hasMajority(g, possible) || (len(sure) > 0 && !o.hasMajority(g, sure))
 }
 
 // isSuspended reports whether a broker group is lost or not founded yet. No command waits for its leader.

@@ -160,7 +160,7 @@ func (w *world) wanted(group string) string {
 func (w *world) check(t *rapid.T) {
 	Describe(w.l, w.observe())
 	for _, m := range w.l.Moves() {
-		if !w.l.Group(m.Group).RunsOn(m.From) || m.Phase == Queued && !w.l.Has(m.To) {
+		if !w.l.Group(m.Group).RunsOn(m.From) || (m.Phase == Queued && !w.l.Has(m.To)) {
 			t.Fatalf("release 0.7 would misread %+v in %s", m, w.l.Encode())
 		}
 	}
@@ -231,7 +231,7 @@ func TestAnyCommandsAndFaultsEndWithTheWantedMembers(t *testing.T) {
 			return // too few nodes are left
 		}
 		for _, s := range status.Groups {
-			if g := w.l.Group(s.Name); w.leader(w.raft[s.Name]) == "" && g.Creation == nil ||
+			if g := w.l.Group(s.Name); (w.leader(w.raft[s.Name]) == "" && g.Creation == nil) ||
 				slices.ContainsFunc(g.Members, func(m Member) bool { return m.Held != "" }) {
 				return
 			}

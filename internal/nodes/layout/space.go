@@ -100,7 +100,7 @@ func (s space) check(moves []Move) error {
 // is refused if nothing can move. With IgnoreSpace, only the choice of targets changes.
 func (l draft) fitPending(o *Observed) error {
 	shortage := spaceOf(l.Layout, o).check(l.Pending)
-	if shortage == nil || l.IgnoreSpace && l.Balancing {
+	if shortage == nil || (l.IgnoreSpace && l.Balancing) {
 		return nil
 	}
 	moves, err := planWithin(spaceOf(l.Layout, o), l.Layout, l.Balancing, o.isUp)

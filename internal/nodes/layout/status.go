@@ -167,7 +167,7 @@ func (l *Layout) describeWishes(g *Group, o *Observed) (all []MoveStatus) {
 	for _, m := range g.Running() {
 		s := MoveStatus{Move: g.stepOf(&m), Kind: cmp.Or(m.Wish, Repair)}
 		switch {
-		case g.Move.involves(m.Node) || m.Wish == "" && m.Step == 0:
+		case g.Move.involves(m.Node) || (m.Wish == "" && m.Step == 0):
 			continue
 		case m.Wish.removes():
 			s.Move = Move{Group: g.Name, From: m.Node, Phase: Queued}

@@ -46,7 +46,7 @@ func ParseViews(entries []string) (Views, error) {
 	for _, entry := range entries {
 		network, address, found := strings.Cut(entry, "=")
 		_, err := netip.ParsePrefix(network)
-		if _, _, valid := splitView(address); !found || err != nil || !valid && address != "" {
+		if _, _, valid := splitView(address); !found || err != nil || (!valid && address != "") {
 			return "", fmt.Errorf("%q is not a client view: write NETWORK=HOST or NETWORK=HOST:PORT, e.g. 192.168.0.0/16=192.168.1.13", entry)
 		}
 		addresses[network] = address

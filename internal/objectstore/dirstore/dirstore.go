@@ -156,7 +156,7 @@ func (s *Store) readDir(dir, prefix string) ([]objectstore.Object, error) {
 	for _, name := range names {
 		name = dir + name
 		matches := strings.HasPrefix(name, prefix)
-		if !matches && !strings.HasPrefix(prefix, name+"/") || objectstore.CheckName(name) != nil {
+		if (!matches && !strings.HasPrefix(prefix, name+"/")) || objectstore.CheckName(name) != nil {
 			continue
 		}
 		switch info, err := s.fs.Stat(path.Join(s.root, name)); {

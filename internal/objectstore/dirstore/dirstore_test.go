@@ -74,7 +74,7 @@ func TestMissingRootIsAnOutage(t *testing.T) {
 				must(t, err)
 				break
 			}
-			if errors.Is(err, objectstore.ErrNotFound) || step == 0 && !errors.Is(err, objectstore.ErrMisconfigured) {
+			if errors.Is(err, objectstore.ErrNotFound) || (step == 0 && !errors.Is(err, objectstore.ErrMisconfigured)) {
 				t.Errorf("%s, unmounted at step %d: %v", method, step, err)
 			}
 			if _, err := mem.Stat(root); !errors.Is(err, fs.ErrNotExist) {

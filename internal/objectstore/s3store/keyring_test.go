@@ -44,7 +44,7 @@ func TestKeysAreRenewedEarlyAndOutlastTheirSource(t *testing.T) {
 			if err != nil {
 				got = err.Error()
 			}
-			if !strings.Contains(got, step.want) || err == nil && time.Since(began) > 0 {
+			if !strings.Contains(got, step.want) || (err == nil && time.Since(began) > 0) {
 				t.Fatalf("step %d: got %s after %v, want %s", i, got, time.Since(began), step.want)
 			}
 		}

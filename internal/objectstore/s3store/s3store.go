@@ -53,7 +53,7 @@ type Store struct {
 // New checks the options. It sends no request.
 func New(o Options) (*Store, error) {
 	endpoint, err := url.Parse(o.Endpoint)
-	if err != nil || endpoint.Scheme != "https" && endpoint.Scheme != "http" {
+	if err != nil || (endpoint.Scheme != "https" && endpoint.Scheme != "http") {
 		return nil, errors.New("the endpoint is not an http or https URL")
 	}
 	if o.Region == "" { // minio-go would ask the store for it

@@ -113,7 +113,7 @@ func SignOfLife(ctx context.Context, s objectstore.Store, archives ...tier.Archi
 	}
 	for began := time.Now(); len(watched) > 0 && time.Since(began) < SilenceTime && wait.Sleep(ctx, time.Second); {
 		for _, old := range watched {
-			if e, err := ReadEntry(ctx, s, old.Archive); err != nil || e != nil && !e.Alive.Equal(old.Alive) {
+			if e, err := ReadEntry(ctx, s, old.Archive); err != nil || (e != nil && !e.Alive.Equal(old.Alive)) {
 				return e, err
 			}
 		}

@@ -275,7 +275,7 @@ func (g *group) leader(t *testing.T) (found node) {
 		}
 		for _, n := range nodes {
 			switch {
-			case !n.Alive || n.Role != "leader" || *brokerGroups > 1 && n.Group != brokerName(0):
+			case !n.Alive || n.Role != "leader" || (*brokerGroups > 1 && n.Group != brokerName(0)):
 			case n.GRPC != g.endpoint:
 				found = n
 				return nil

@@ -86,7 +86,7 @@ func urgentFirst(t *testing.T, d *driver, s priorityServer) {
 		for m.Body == "first" { // a repeated send
 			m = d.receiveNext(t, group)
 		}
-		if m.Body != fmt.Sprint(want) || m.Priority != want && d.client != "go" {
+		if m.Body != fmt.Sprint(want) || (m.Priority != want && d.client != "go") {
 			t.Fatalf("got %q with priority %d, want %d", m.Body, m.Priority, want)
 		}
 		d.must(t, "ack", o{"ref": m.Ref})
@@ -184,7 +184,7 @@ func TestPrioritiesWhileTheLeaderDies(t *testing.T) {
 
 	complete := func(client string, got map[string]string) error {
 		for body, p := range priorities {
-			if seen, ok := got[body]; !ok || seen != p && client != "go" {
+			if seen, ok := got[body]; !ok || (seen != p && client != "go") {
 				return fmt.Errorf("%s client has %d of %d messages; %s was delivered: %t, with priority %q instead of %s",
 					client, len(got), len(priorities), body, ok, seen, p)
 			}

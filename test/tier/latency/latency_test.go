@@ -168,7 +168,7 @@ func start(b *testing.B, store objectstore.Store) (members []*broker.Broker, cl 
 	must(b, wait.Until(ready, func() bool {
 		return !slices.ContainsFunc(members, func(m *broker.Broker) bool {
 			s := m.Status()
-			return !s.Serving || s.NameServers[nameServers[0]] != "ok" || store != nil && s.Tier.State != "on"
+			return !s.Serving || s.NameServers[nameServers[0]] != "ok" || (store != nil && s.Tier.State != "on")
 		})
 	}))
 	cl, err = client.New(client.Options{NameServers: nameServers})

@@ -260,7 +260,7 @@ func (c *cluster) settle() (l *layout.Layout) {
 				return fmt.Sprintf("%s has the members %v, want %v", g.Name, members, wanted)
 			}
 			for _, n := range c.nodes {
-				if runs := g.RunsOn(n.name); n.Process() != nil && (runs != (n.broker(g.Name) != nil) || runs != n.hasData(g.Name) && !g.Retired) {
+				if runs := g.RunsOn(n.name); n.Process() != nil && (runs != (n.broker(g.Name) != nil) || (runs != n.hasData(g.Name) && !g.Retired)) {
 					return fmt.Sprintf("%s should have a member of %s: %t", n.name, g.Name, runs)
 				}
 			}

@@ -33,7 +33,7 @@ func inPhase(phases ...layout.Phase) func(*cluster, string) bool {
 			return false
 		}
 		g := l.Group(group)
-		return g.Move != nil && slices.Contains(phases, g.Move.Phase) || !g.RunsOn("n0")
+		return (g.Move != nil && slices.Contains(phases, g.Move.Phase)) || !g.RunsOn("n0")
 	}
 }
 

@@ -290,7 +290,7 @@ func (m *machine) Listen(at netip.AddrPort) (net.Listener, error) {
 	m.lan.mu.Lock()
 	defer m.lan.mu.Unlock()
 	for used := range m.sockets {
-		if used == at || used.Port() == at.Port() && used.Addr().IsValid() != at.Addr().IsValid() {
+		if used == at || (used.Port() == at.Port() && used.Addr().IsValid() != at.Addr().IsValid()) {
 			return nil, errors.New("address already in use")
 		}
 	}
@@ -306,7 +306,7 @@ func (m *machine) Tickle(local, client netip.AddrPort) error {
 	m.lan.mu.Lock()
 	defer m.lan.mu.Unlock()
 	for _, c := range m.lan.clients {
-		c.reset = c.reset || c.Connection == Connection{local, client} && m.lan.arp[local.Addr()] != c.at
+		c.reset = c.reset || (c.Connection == Connection{local, client} && m.lan.arp[local.Addr()] != c.at)
 	}
 	return nil
 }

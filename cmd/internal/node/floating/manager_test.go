@@ -282,7 +282,7 @@ func TestRandomFaults(t *testing.T) {
 					l.pass(faultTicks*tick + (probationMax/2+2)*timeout) // at most four losses have lengthened a probation
 					for owner, holder := range l.holders() {
 						at := slices.IndexFunc(l.nodes, func(m *machine) bool { return m.Name == holder })
-						if at < 0 || slices.Contains(victims, at) || at != owner && !slices.Contains(victims, owner) {
+						if at < 0 || slices.Contains(victims, at) || (at != owner && !slices.Contains(victims, owner)) {
 							l.t.Fatalf("seed %d: faults %v on %v leave the holders %v", seed, kinds, victims, l.holders())
 						}
 					}
@@ -305,7 +305,7 @@ func TestHandshakeNeedsTheSecretAndTheName(t *testing.T) {
 		sent, called := request{From: "n0", To: tt.to, Service: "a"}, make(chan error)
 		go func() { called <- call(caller, []byte(tt.secret), sent) }()
 		got, err := answer(callee, keyring.Of(nil, []byte("secret")), "n1")
-		if callErr := <-called; !errors.Is(err, tt.want) || !errors.Is(callErr, tt.want) || err == nil && got != sent {
+		if callErr := <-called; !errors.Is(err, tt.want) || !errors.Is(callErr, tt.want) || (err == nil && got != sent) {
 			t.Errorf("%+v: the callee got %+v and %v, the caller %v", tt, got, err, callErr)
 		}
 	}

@@ -15,7 +15,7 @@ const flushTime = 250 * time.Millisecond
 func (b *switchboard) relay(client net.Conn, c Connection, service string, serving bool) bool {
 	p := b.peers.find(func(p *peer) bool {
 		serves, open := p.state.Services[service]
-		return serves || open && !serving
+		return serves || (open && !serving)
 	})
 	if p == nil {
 		return false

@@ -138,4 +138,4 @@ type claim struct {
 
 // entitles reports whether the node may hold the address. A stand-in keeps it for a moment without a majority, so that
 // a hand-over leaves no gap. The owner needs no majority, so that the last nodes of a cluster still answer.
-func (c claim) entitles() bool { return c.won || !c.rival && (c.owner || c.justWon) }
+func (c claim) entitles() bool { return c.won || (!c.rival && (c.owner || c.justWon)) }

@@ -180,7 +180,7 @@ func (s *surveyor) askNode(ctx context.Context, name string, ports []contact) {
 
 func (s *surveyor) take(ctx context.Context, d description) {
 	isShared := func(g config.Broker) bool {
-		return d.Layout != nil && d.Layout.Group(g.Name) != nil || d.Lineages[g.Name] != ""
+		return (d.Layout != nil && d.Layout.Group(g.Name) != nil) || d.Lineages[g.Name] != ""
 	}
 	if (d.Layout != nil || len(d.Lineages) > 0) && !slices.ContainsFunc(s.config.Brokers, isShared) {
 		return // another cluster uses the same NameServers and secret
@@ -228,7 +228,7 @@ func (s *surveyor) registrations(ctx context.Context, address string) (groups ma
 		ext = protocol.SignRegistration(protocol.RegistrationKey(secret), protocol.CodeContacts, ext, nil, uint64(time.Now().UnixNano()))
 	}
 	resp, err := client.Invoke(ctx, address, &remoting.Command{Code: protocol.CodeContacts, Ext: ext})
-	if err != nil || resp.Code == protocol.Success && json.Unmarshal(resp.Body, &groups) == nil {
+	if err != nil || (resp.Code == protocol.Success && json.Unmarshal(resp.Body, &groups) == nil) {
 		return groups
 	}
 	var info protocol.ClusterInfo

@@ -56,7 +56,7 @@ func ListenProxied(ln net.Listener, trusted []netip.Prefix, refused func(balance
 // The library's own listener reads ahead into a buffer, which would break invariant 3.
 func cutHeader(c net.Conn) (header []byte, rest net.Conn, err error) {
 	first, c, err := Peek(c)
-	if err != nil || first != proxyproto.SIGV1[0] && first != proxyproto.SIGV2[0] {
+	if err != nil || (first != proxyproto.SIGV1[0] && first != proxyproto.SIGV2[0]) {
 		return nil, c, err
 	}
 	for n := 1; n > 0; n = missing(header) {

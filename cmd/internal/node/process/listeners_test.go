@@ -15,7 +15,7 @@ func TestInheritedListeners(t *testing.T) {
 	}
 	for _, tt := range tests {
 		l, err := inheritedListeners(tt.environ)
-		if (err == nil) != tt.ok || err == nil && len(l.unused()) != 0 {
+		if (err == nil) != tt.ok || (err == nil && len(l.unused()) != 0) {
 			t.Errorf("%s: %v, %v", tt.name, l, err)
 		}
 	}

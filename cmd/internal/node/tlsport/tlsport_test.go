@@ -123,7 +123,7 @@ func TestModes(t *testing.T) {
 		if mode == Disabled {
 			continue // it would wait for an answer to its greeting
 		}
-		if name, err := talk(address, c.Client("127.0.0.1")); (err == nil) != want[1] || err == nil && name != "node" {
+		if name, err := talk(address, c.Client("127.0.0.1")); (err == nil) != want[1] || (err == nil && name != "node") {
 			t.Errorf("%s: TLS: %q, %v", mode, name, err)
 		}
 	}
@@ -183,7 +183,7 @@ func TestWhatIsWrongWithCertificates(t *testing.T) {
 	} {
 		f := a.issue(t.TempDir(), "node", time.Now().Add(time.Hour))
 		change(&f)
-		if _, err := Load(f, nil, nil); err == nil || !strings.Contains(err.Error(), f.Key) && !strings.Contains(err.Error(), f.CA) {
+		if _, err := Load(f, nil, nil); err == nil || (!strings.Contains(err.Error(), f.Key) && !strings.Contains(err.Error(), f.CA)) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

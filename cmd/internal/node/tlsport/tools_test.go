@@ -130,7 +130,7 @@ func TestFilesOfOpenSSLAndKeytool(t *testing.T) {
 	} {
 		n := strings.Fields(names)
 		err := readConverting(t, Files{Certificate: filepath.Join(dir, n[0]), Key: filepath.Join(dir, n[1]), CA: filepath.Join(dir, n[2])})
-		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		if (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
 			t.Errorf("%s: got %v, want %q", names, err, want)
 		}
 	}

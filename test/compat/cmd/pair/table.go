@@ -101,5 +101,5 @@ func missesGoal(setup, client string, e pair.Effect) bool {
 	case setup == "neither":
 		return java && e.Kind == "kill" && e.Pause > 8000
 	}
-	return java && e.Pause > 5000 || e.LastFailure > 5000
+	return (java && e.Pause > 5000) || e.LastFailure > 5000
 }
