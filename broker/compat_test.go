@@ -21,7 +21,7 @@ const compatHead = `# Request codes
 
 This page lists every request code that RocketMQ defines. It is generated: go test ./broker -run TestCompatPage -update.
 
-The class of a request determines [who may send it](security.md). Without authorization, only admin requests are restricted; a query changes nothing, and is served to whoever may consume. Peer requests are exchanged between brokers and NameServers.
+The class of a request determines [who may send it](security.md). Without authorization, only admin requests are restricted; a query changes nothing, and is served to whoever may consume, unless admin.require_login restricts it too. Peer requests are exchanged between brokers and NameServers.
 `
 
 // The sections of docs/compat.md. Each request code is in one of them.

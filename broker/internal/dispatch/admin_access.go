@@ -19,7 +19,8 @@ var adminRefusals = map[adminaccess.Verdict]string{
 // request was admitted by the member that has the client's connection.
 func (d *Dispatcher) admit(authorizer *auth.Authorizer, r *rpc.Request) error {
 	ofAdminCommand := r.Rule.NeedsAdmin != nil && r.Rule.NeedsAdmin(r.Ext)
-	if restricted := r.Rule.Class == protocol.Admin || ofAdminCommand; !restricted || r.Forwarded {
+	queryNeedsLogin := r.Rule.Class == protocol.Query && d.AdminLogin.Load()
+	if restricted := r.Rule.Class == protocol.Admin || ofAdminCommand || queryNeedsLogin; !restricted || r.Forwarded {
 		return nil
 	}
 	request := d.adminRequest(r)

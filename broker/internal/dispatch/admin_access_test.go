@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/internal/auth"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/broker/internal/users"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -27,6 +28,26 @@ func TestARefusalNamesTheSettingThatCausesIt(t *testing.T) {
 func remoteAdminRequest() *rpc.Request {
 	return &rpc.Request{Request: &remoting.Request{Conn: &remoting.Conn{}}, Rule: &rpc.Rule{Class: protocol.Admin},
 		Client: netip.MustParseAddrPort("192.0.2.2:1")}
+}
+
+// admin.require_login holds for queries too, unless the ACL rules decide.
+func TestWhoMayQuery(t *testing.T) {
+	d := &Dispatcher{logger: hclog.NewNullLogger()}
+	d.SetAdminNetworks(nil)
+	for _, c := range []struct{ login, rules, super, served bool }{
+		{served: true},
+		{login: true},
+		{login: true, super: true, served: true},
+		{login: true, rules: true, served: true},
+	} {
+		d.AdminLogin.Store(c.login)
+		r := remoteAdminRequest()
+		r.Rule.Class, r.AuthorizedAt.Authorization = protocol.Query, c.rules
+		r.Account = &users.Account{Super: c.super}
+		if err := d.admit(auth.New(nil, allSwitches(c.rules), d.logger), r); (err == nil) != c.served {
+			t.Errorf("%+v: got %v", c, err)
+		}
+	}
 }
 
 // allSwitches turns authentication and authorization on or off.

@@ -109,6 +109,10 @@ func TestRequireLoginReplacesTheAddressCheck(t *testing.T) {
 					_, err := c.Invoke(h.Ctx, address, protocol.CodeGetMaxOffset, &protocol.MaxOffsetHeader{Topic: "SELF_TEST_TOPIC"}, nil)
 					return err
 				})
+				_, err = c.Invoke(h.Ctx, address, protocol.CodeGetBrokerRuntimeInfo, nil, nil)
+				if client.IsCode(err, protocol.NoPermission) == (user == "admin") {
+					h.T.Errorf("a query of user %q on %s: %v", user, n.Name, err)
+				}
 				_, err = c.Invoke(h.Ctx, address, protocol.CodeUpdateBrokerConfig, nil, fmt.Append(nil, "fileReservedTime=", 100+i))
 				if c.Close(); client.IsCode(err, protocol.NoPermission) == (user == "admin") {
 					h.T.Errorf("user %q on %s: %v", user, n.Name, err)
