@@ -90,12 +90,21 @@ func (r *receive) decode(resp *remoting.Command) ([]received, error) {
 	if err != nil {
 		return nil, fmt.Errorf("messages from broker %s: %w", r.broker, err)
 	}
-	all := make([]received, len(messages))
+	all, size := make([]received, 0, len(messages)), 0
+	var surplus []lease
 	for i := range messages {
-		if all[i], err = r.one(&h, &messages[i]); err != nil {
+		l, err := r.leaseFor(&h, &messages[i])
+		switch {
+		case err != nil:
 			return nil, fmt.Errorf("message %d from broker %s: %w", i, r.broker, err)
+		case i >= batchMax && size >= prefetchBytesMax:
+			surplus = append(surplus, l)
+		default:
+			m := r.delivered(&messages[i], l)
+			all, size = append(all, m), size+len(m.message.Body)
 		}
 	}
+	r.session.leases.giveBack(surplus)
 	return all, nil
 }
 
@@ -114,16 +123,13 @@ func messagesOf(resp *remoting.Command) (messages []message.Message, err error) 
 	return messages, nil
 }
 
-// one adds the receipt to a message. Brokers write that of a retried message themselves.
-func (r *receive) one(h *protocol.PopMessageResponseHeader, m *message.Message) (received, error) {
-	l := lease{group: r.header.ConsumerGroup, topic: m.Topic, receipt: h.Receipt(r.broker, m.QueueID, int64(m.QueueOffset))}
+// leaseFor returns the lease of a message. Brokers write the receipt of a retried message themselves.
+func (r *receive) leaseFor(h *protocol.PopMessageResponseHeader, m *message.Message) (l lease, err error) {
+	l = lease{group: r.header.ConsumerGroup, topic: m.Topic, receipt: h.Receipt(r.broker, m.QueueID, int64(m.QueueOffset))}
 	if text, ok := message.Property(m.Properties, message.PropertyPopCheckpoint); ok {
-		var err error
-		if l.receipt, err = protocol.ParseReceipt(text); err != nil {
-			return received{}, err
-		}
+		l.receipt, err = protocol.ParseReceipt(text)
 	}
-	return r.delivered(m, l), nil
+	return l, err
 }
 
 // delivered returns a message as the client gets it under a lease.
