@@ -112,16 +112,11 @@ func parseJSON(value []byte) (Draft, error) {
 	if !isObject {
 		return Draft{}, fmt.Errorf("it is not a JSON object; %s", jsonAdvice)
 	}
-	w, seen := written{Draft: Draft{Queue: -1}}, map[string]json.RawMessage{}
-	for _, f := range fields {
-		name := strings.ToLower(f.name)
-		if earlier, found := seen[name]; found && !bytes.Equal(earlier, f.value) {
-			return Draft{}, fmt.Errorf("the field %.64s appears twice, with different values", f.name)
-		}
-		if err := w.setJSON(name, f.value); err != nil {
+	w := written{Draft: Draft{Queue: -1}}
+	for _, f := range fields { // as in encoding/json, the last value of a name wins, and repeated properties add up
+		if err := w.setJSON(strings.ToLower(f.name), f.value); err != nil {
 			return Draft{}, fmt.Errorf("the field %.64s %w", f.name, err)
 		}
-		seen[name] = f.value
 	}
 	return w.draft()
 }
@@ -146,7 +141,7 @@ func (w *written) setJSON(name string, value json.RawMessage) (err error) {
 	case "encoding":
 		return into(&w.encoding, "a string")
 	case "properties":
-		w.Properties, err = parseProperties(value)
+		return w.addProperties(value)
 	case "tag":
 		w.tag, err = scalarOf(value)
 	case "keys":
@@ -178,20 +173,26 @@ func (w *written) setJSON(name string, value json.RawMessage) (err error) {
 	return err
 }
 
-func parseProperties(value []byte) (map[string]string, error) {
+// addProperties reads an object of properties, in which null stands for an empty value.
+func (w *written) addProperties(value []byte) error {
 	var all map[string]json.RawMessage
 	if json.Unmarshal(value, &all) != nil {
-		return nil, errors.New(`is not an object such as {"NAME": "VALUE"}`)
+		return errors.New(`is not an object such as {"NAME": "VALUE"}`)
 	}
-	properties := make(map[string]string, len(all))
+	if w.Properties == nil {
+		w.Properties = make(map[string]string, len(all))
+	}
 	for name, value := range all {
+		if string(value) == "null" {
+			value = json.RawMessage(`""`)
+		}
 		text, err := scalarOf(value)
 		if err != nil {
-			return nil, fmt.Errorf("has a value for %.64q that %w", name, err)
+			return fmt.Errorf("has a value for %.64q that %w", name, err)
 		}
-		properties[name] = *text
+		w.Properties[name] = *text
 	}
-	return properties, nil
+	return nil
 }
 
 // scalarOf is textOf for a value that must be a string, a number or a boolean.
