@@ -74,7 +74,7 @@ func (h *memberHandler) addMember(w http.ResponseWriter, r *http.Request) {
 		if body.Address == "" && h.topology.addresses != nil {
 			body.Address, _ = h.topology.addresses(r.PathValue("group"), body.Node)
 		}
-		if _, _, err := hostport.Parse(body.Address); err != nil && body.Address != "" {
+		if err := hostport.CheckDialable(body.Address); err != nil && body.Address != "" {
 			return fmt.Errorf("%w: %w", errBadAddress, err)
 		}
 		if body.Rate < 0 {

@@ -2,7 +2,7 @@
 //
 // # What it is not
 //
-// It resolves no names and dials nothing. Package nameservers splits lists of addresses, and package cidr reads
+// It resolves no host names and dials nothing. Package nameservers splits lists of addresses, and package cidr reads
 // networks.
 //
 // # Invariants

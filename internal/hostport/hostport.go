@@ -48,6 +48,17 @@ func Parse(text string) (host string, port int, err error) {
 	return host, port, nil
 }
 
+// CheckDialable is Parse for an address that is only dialed, whose port may also be a service that this machine knows.
+func CheckDialable(text string) error {
+	if host, service, err := net.SplitHostPort(text); err == nil && service != "" {
+		if port, err := net.LookupPort("tcp", service); err == nil {
+			text = Join(host, port)
+		}
+	}
+	_, _, err := Parse(text)
+	return err
+}
+
 // CheckRemote returns an error unless other machines can dial the address.
 func CheckRemote(text string) error {
 	host, port, err := Parse(text)

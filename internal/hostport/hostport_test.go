@@ -21,6 +21,17 @@ func TestAddressesAsPeopleWriteThem(t *testing.T) {
 	}
 }
 
+func TestADialedPortMayBeAService(t *testing.T) {
+	for text, want := range map[string]bool{
+		"a:40911": true, "a:https": true, "[fd00::1]:https": true,
+		"a": false, "a:": false, "a:4o911": false, "a:65536": false, "a,b:https": false,
+	} {
+		if err := CheckDialable(text); (err == nil) != want {
+			t.Errorf("%q: got %v, want it accepted: %t", text, err, want)
+		}
+	}
+}
+
 func TestHosts(t *testing.T) {
 	for text, want := range map[string]bool{
 		"10.0.0.1": true, "fd00::1": true, "mq_0.example.": true,

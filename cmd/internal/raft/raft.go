@@ -80,7 +80,7 @@ To restore an existing member whose data is damaged, use raftmq raft rejoin. The
 		Example: "  raftmq raft add-peer n3 10.0.0.13:40911\n  raftmq raft add-peer n4 10.0.0.14:40911 --non-voter",
 		Args:    command.Usage(cobra.ExactArgs(2)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if _, _, err := hostport.Parse(args[1]); err != nil {
+			if err := hostport.CheckDialable(args[1]); err != nil {
 				return command.Usagef("RAFT-ADDRESS: %w", err)
 			}
 			return addPeer(&a, cmd, console.NewMember{Node: args[0], Address: args[1], Voter: !nonVoter}, limits)

@@ -60,8 +60,8 @@ func splitView(address string) (host string, port int, valid bool) {
 	if _, err := netip.ParseAddr(host); err == nil || !strings.Contains(address, ":") {
 		return host, 0, hostport.IsHost(host)
 	}
-	host, port, err := hostport.Parse(address)
-	return host, port, err == nil && hostport.IsHost(host) && port > 0
+	host, port = split(address) // which also reads an IPv6 address and a port without brackets
+	return host, port, hostport.IsHost(host) && port > 0 && port <= portMax
 }
 
 // setViews changes the views of a node.

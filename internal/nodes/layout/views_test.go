@@ -26,7 +26,8 @@ func TestANewMemberNeedsTheViewsOfItsClients(t *testing.T) {
 		}
 		mustApply(t, mustApply(t, l, Command{AddNode: &Node{Name: "n3", Views: outside + "=h"}}), c)
 	}
-	for address, want := range map[Views]string{"h": "h:10921", "h:20911": "h:20921", "fd00::1": "[fd00::1]:10921", "[fd00::1]:7": "[fd00::1]:17"} {
+	for address, want := range map[Views]string{"h": "h:10921", "h:20911": "h:20921", "fd00::1": "[fd00::1]:10921", "[fd00::1]:7": "[fd00::1]:17",
+		"fd00::1:20911": "[fd00::1]:20921"} {
 		next := mustApply(t, l, Command{AddNode: &Node{Name: "n3", Views: "192.168.7.7/16=" + address}})
 		next = mustApply(t, next, Command{RemoveNodes: []string{"n2"}})
 		if got := next.MemberViews(next.Final().Groups[1].Member("n3"))[outside]; got != want {
