@@ -31,8 +31,8 @@ func (a *brokerAdmin) listOverrides(r *rpc.Request, withPasswords bool) (err err
 	return nil
 }
 
-// passwordHashes returns what is enough to sign requests as any user. So the address of an administrator does not
-// suffice while access control is off, and the audit log records who has read them.
+// passwordHashes returns what is enough to sign requests as any user. So it needs a super user even while access
+// control is off, although every administrator can then create one, and the audit log records who has read them.
 func (a *brokerAdmin) passwordHashes(r *rpc.Request) (map[string][]byte, error) {
 	accounts := a.auth.Accounts().Sorted()
 	if len(accounts) == 0 {

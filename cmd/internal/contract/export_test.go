@@ -1,6 +1,7 @@
 package contract
 
 import (
+	"encoding/hex"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -127,6 +128,40 @@ func TestEveryStoredChangeShowsInTheExport(t *testing.T) {
 	})
 }
 
+const exportedHashes = "exported the password hashes of all users"
+
+func TestOnlyASuperUserGetsPasswordHashes(t *testing.T) {
+	simulate(t, simcluster.Shared(1, 3), func(c cluster) {
+		c.expect(0, "apply -f -", `user: [{name: ops, password: "${USUAL}", rule: [{resource: "*", allow: all}]}]`)
+		c.Pass(time.Second)
+		listed, err := admin.ReadOverrides(c.Ctx, admin.LeaderAt(c.Client, c.Groups[0].Follower().Address), true)
+		c.Must(err)
+		c.Pass(5 * time.Second)
+		if audit := fmt.Sprint(c.auditRows(time.Now().Add(-time.Minute))); !strings.Contains(audit, exportedHashes) {
+			c.T.Errorf("the audit log lacks what a follower has handed out: %s", audit)
+		}
+
+		hash := hex.EncodeToString(listed.PasswordHashes["ops"])
+		for _, switchedOff := range []string{"", "authorizationEnabled", "authenticationEnabled"} {
+			if switchedOff != "" {
+				c.expect(0, "apply -f -", "broker_config: [{key: "+switchedOff+", value: false}]", "1 updated")
+			}
+			c.expect(0, "export --passwords", "", hash)
+			c.expect(1, "export --passwords --access-key ops", "", "only a super user")
+			c.expect(1, "export --passwords --access-key nobody", "")
+		}
+
+		copied := `user: [{name: copy, password_hash: "` + hash + `"}]`
+		if plan := c.expect(0, "apply -f - -o json", copied, "copy"); strings.Contains(plan, hash) {
+			c.T.Errorf("the plan shows the hash: %s", plan)
+		}
+		_, err = c.runWithInput("apply -f -", strings.NewReader(strings.Replace(copied, "name", "nam", 1)))
+		if err == nil || strings.Contains(err.Error(), hash[:16]) {
+			c.T.Errorf("want an error without the hash, got: %v", err)
+		}
+	})
+}
+
 func TestPasswordsAndAccessControlAreExportedOnlyOnRequest(t *testing.T) {
 	var file string
 	simulate(t, simcluster.Shared(2, 1), func(c cluster) {
@@ -142,7 +177,7 @@ func TestPasswordsAndAccessControlAreExportedOnlyOnRequest(t *testing.T) {
 		c.expect(2, "apply -f - --access-key ops", off, "only a super user", "nothing was changed")
 		c.expect(0, "apply -f -", off, "2 updated")
 		c.expect(1, "export --passwords --access-key nobody", "", "only a super user")
-		if audit := fmt.Sprint(c.auditRows(time.Now().Add(-time.Minute))); !strings.Contains(audit, "EXPORT_PASSWORDS") {
+		if audit := fmt.Sprint(c.auditRows(time.Now().Add(-time.Minute))); !strings.Contains(audit, exportedHashes) {
 			c.T.Errorf("the audit log lacks the export: %s", audit)
 		}
 

@@ -44,6 +44,7 @@ var Phrases = map[string]string{
 	"AUTH_DELETE_ACL":                          "deleted ACL rules",
 	"UPDATE_AND_CREATE_ACL_CONFIG":             "created or updated an account",
 	"DELETE_ACL_CONFIG":                        "deleted an account",
+	"EXPORT_PASSWORDS":                         "exported the password hashes of all users",
 	"TRIM_TOPIC":                               "trimmed",
 	"SET_QUOTA":                                "set a quota",
 	"DELETE_QUOTA":                             "deleted a quota",

@@ -8,7 +8,7 @@ const phrases: Record<string, string> = {
   ADD_MEMBER: "添加了成员", REMOVE_MEMBER: "移除了成员", DEMOTE_MEMBER: "取消了成员的投票权", DRAIN: "对节点摘流", UNDRAIN: "恢复了节点", RELOAD: "重新加载了配置",
   MAKE_IMAGE: "生成了快照", SEND_MESSAGE: "发送了消息：", RESEND_DEAD_LETTERS: "重新发送了死信：",
   SET_QUOTA: "设置了配额", DELETE_QUOTA: "删除了配额", PLACEMENT_CHANGE: "分配了队列：", PLACEMENT_FIX_LAYOUT: "固定了队列布局：", RESIZE_TOPIC: "开始或取消了扩缩容：",
-  DELETE_LIGHT_QUEUE: "删除了轻量队列或其位点：", REDELIVER_MESSAGE: "重新投递了消息：",
+  DELETE_LIGHT_QUEUE: "删除了轻量队列或其位点：", REDELIVER_MESSAGE: "重新投递了消息：", EXPORT_PASSWORDS: "导出了所有用户的密码哈希",
   SKIP_OBJECT: "跳过了归档对象", TAKE_OVER_ARCHIVE: "接管了归档", DISCARD_ARCHIVE: "丢弃了归档",
 };
 
