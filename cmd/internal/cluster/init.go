@@ -30,8 +30,8 @@ func newClusterInit(env command.Environment) *cobra.Command {
 config init --folders writes, they therefore wait. This command tells them once that the cluster is new, and
 returns when it is healthy.
 
-It waits until all nodes run, and needs the admin token. It never changes a cluster that exists or has lost its
-data, so it can be repeated.`,
+It waits until all nodes run, and needs the admin token. It never changes a cluster that exists, so it can be
+repeated. Do not run it after the loss of all disks: it may create an empty cluster. Restore a backup instead.`,
 		Example: "  raftmq cluster init\n  raftmq cluster init -c cluster.hcl",
 		Args:    command.Usage(cobra.NoArgs),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return o.run(cmd) },
@@ -48,7 +48,7 @@ func (o *clusterInitCommand) run(cmd *cobra.Command) error {
 		if err != nil {
 			return err
 		}
-		obstacles := nodes.Unhealthy()
+		obstacles := append(waitingReasons(nodes), nodes.Unhealthy()...)
 		switch {
 		case slices.ContainsFunc(nodes.Members, func(m console.NodeMember) bool { return m.Role != "waiting" }):
 			if len(obstacles) == 0 && areRegistered(nodes) {
@@ -68,6 +68,17 @@ func (o *clusterInitCommand) run(cmd *cobra.Command) error {
 			return command.Unhealthyf("%s", strings.Join(problems, "\n       "))
 		}
 	}
+}
+
+// waitingReasons returns what the empty members wait for, each reason once.
+func waitingReasons(nodes *console.Nodes) (reasons []string) {
+	for _, m := range nodes.Members {
+		reason := fmt.Sprintf("%s waits: %s", command.Readable(m.Node), command.Readable(m.Waiting))
+		if m.Role == "waiting" && !slices.Contains(reasons, reason) {
+			reasons = append(reasons, reason)
+		}
+	}
+	return reasons
 }
 
 // areRegistered reports whether every member serves, and every NameServer has it in its routes.

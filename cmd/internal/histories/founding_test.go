@@ -159,6 +159,9 @@ func TestWipedNodesDoNotReplaceAClusterThatRequiresALogin(t *testing.T) {
 		h.Pass(5 * time.Second)
 		h.startEmpty(h.nodes...)
 		h.awaitRefusal("remembers a cluster that requires a login")
+		if err := h.start(h.nodes[0], "cluster init --timeout 3s").wait(); err == nil || !strings.Contains(err.Error(), "remembers a cluster") {
+			h.T.Errorf("cluster init does not say what the nodes wait for: %v", err)
+		}
 		for _, group := range h.groups {
 			if h.nodes[0].storedLineage(group) != "" {
 				h.T.Errorf("%s was bootstrapped", group)
@@ -356,7 +359,7 @@ func TestClusterInitCreatesOnlyANewCluster(t *testing.T) {
 		h.crash(h.nodes...)
 		h.startEmpty(h.nodes...)
 		h.boot()
-		h.awaitRefusal("no cluster was found")
+		h.awaitRefusal("run raftmq cluster init")
 		h.crash(h.nodes[2])
 		refuses("needs all nodes")
 		refuses("g0 waits on n0: ")
