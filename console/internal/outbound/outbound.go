@@ -14,14 +14,27 @@ import (
 
 // Transport makes one connection for each request: commands make few, to many processes. Proxies of the environment are
 // not asked. dial includes any TLS handshake; nil means plain TCP.
-func Transport(dial func(ctx context.Context, address string) (net.Conn, error)) *http.Transport {
-	return &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
+func Transport(dial func(ctx context.Context, address string) (net.Conn, error)) http.RoundTripper {
+	return transport(dial)
+}
+
+type transport func(ctx context.Context, address string) (net.Conn, error)
+
+// RoundTrip dials with the context of req. That of net/http outlives the request, so that another one could use the
+// connection, and a dial to a silent host would go on for minutes.
+func (dial transport) RoundTrip(req *http.Request) (*http.Response, error) {
+	one := &http.Transport{DisableKeepAlives: true, DialContext: func(_ context.Context, _, address string) (net.Conn, error) {
 		if dial == nil {
-			return machine.Dial(ctx, address)
+			return machine.Dial(req.Context(), address)
 		}
-		conn, err := dial(ctx, address)
+		conn, err := dial(req.Context(), address)
 		return conn, classify(err)
 	}}
+	resp, err := one.RoundTrip(req)
+	if cause := context.Cause(req.Context()); err != nil && cause != nil {
+		return nil, cause // whichever noticed it first, the dial or net/http
+	}
+	return resp, err
 }
 
 var errHandshake = errors.New("TLS")
