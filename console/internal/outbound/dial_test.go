@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	_ "github.com/raftmq/raftmq/internal/bubble"
 )
 
 func TestADialEndsWithItsRequest(t *testing.T) {
