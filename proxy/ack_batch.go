@@ -55,8 +55,9 @@ func (k *leaseKeeper) acknowledgeInBatch(ctx context.Context, broker string, hel
 	lost, isSender, err := k.acks.submit(ctx, target, held, func(leases []lease) (map[place]bool, error) {
 		return k.sendAcks(ctx, broker, leases)
 	})
-	// The sender's failure may be due to its own deadline.
-	if err != nil && ctx.Err() == nil && (!isSender || errors.Is(err, errBatchRefused)) {
+	// A batch may fail for a cause outside this call: another call's entry, or the deadline of the call that sent it.
+	mayWorkAlone := err != nil && (!isSender || errors.Is(err, errBatchRefused))
+	if mayWorkAlone && ctx.Err() == nil {
 		return false
 	}
 	for _, a := range held {
