@@ -3,7 +3,9 @@ package raftlog
 import (
 	"context"
 	"errors"
+	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -85,6 +87,68 @@ func TestRP5_OldCopyIsRefusedWhileTheLeaderIsDead(t *testing.T) {
 		c.start(leader.name)
 		want = append(want, c.sendTexts("c", 5)...)
 		contains(t, c.converged(10*time.Second), want)
+	})
+}
+
+// After a stop of all members nobody remembers what the copy has forgotten. It is then a member that is behind, which
+// costs nothing if the others have elected a leader without it.
+func TestRP5_OldCopyCatchesUpAfterAllMembersHaveStopped(t *testing.T) {
+	bubble(t, func(t *testing.T, c *testCluster) {
+		want := c.sendTexts("a", 5)
+		c.converged(5 * time.Second)
+		old := c.backUp(c.nodes["n0"])
+		want = append(want, c.sendTexts("b", 20)...)
+		for _, p := range c.peers {
+			c.kill(p.Name)
+		}
+		c.nodes["n0"] = &testNode{name: "n0", fs: old.fs, real: old.real}
+		c.start("n1")
+		c.start("n2")
+		c.waitLeader()
+		c.start("n0")
+		contains(t, c.converged(time.Minute), want)
+		contains(t, c.nodes["n0"].state.all(), want)
+	})
+}
+
+// Whichever of its files are deleted, a member starts with its whole log and its term, or as a new instance, or not at
+// all. No other member runs that could tell.
+func TestDeletedFilesNeverMakeAMemberForget(t *testing.T) {
+	bubble(t, func(t *testing.T, c *testCluster) {
+		c.sendTexts("a", 20)
+		c.converged(5 * time.Second)
+		before := c.nodes["n0"].node
+		id, last, term := before.ID(), before.store.log.LastIndex(), before.store.stable.Term()
+		for _, p := range c.peers {
+			c.kill(p.Name)
+		}
+		intact := c.nodes["n0"]
+		names := []string{identityFile, logDir, imagesDir, "configurations", "teststate", stable.File}
+		for set := range 1 << len(names) {
+			files, deleted := c.backUp(intact), []string{}
+			for i, name := range names {
+				if set&(1<<i) == 0 {
+					continue
+				}
+				deleted = append(deleted, name)
+				if err := errors.Join(files.fs.RemoveAll("data/"+name), os.RemoveAll(filepath.Join(files.real, name))); err != nil {
+					t.Fatal(err)
+				}
+			}
+			c.nodes["n0"] = &testNode{name: "n0", fs: files.fs, real: files.real}
+			tn, err := c.tryStart("n0", nil)
+			if err != nil {
+				if needed := []string{identityFile, logDir, stable.File}; !errors.Is(err, ErrQuarantined) ||
+					!slices.ContainsFunc(needed, func(name string) bool { return slices.Contains(deleted, name) }) {
+					t.Errorf("without %v: %v", deleted, err)
+				}
+				continue
+			}
+			if n := tn.node; n.ID() == id && (n.store.heldAtOpen < last || n.store.termAtOpen < term) {
+				t.Errorf("without %v, it starts at index %d and term %d after %d and %d", deleted, n.store.heldAtOpen, n.store.termAtOpen, last, term)
+			}
+			c.stop("n0")
+		}
 	})
 }
 

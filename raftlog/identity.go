@@ -24,7 +24,7 @@ const (
 )
 
 // identity says whose files a directory holds (design D14). It is made at first start and changes only in Group UUID (once),
-// Founding, Addresses, and by a recovery (recover.go).
+// Founding, Addresses, HasLog, and by a recovery (recover.go).
 type identity struct {
 	Version  int
 	Name     string
@@ -49,6 +49,8 @@ type identity struct {
 	Founders []ServerID
 	// Addresses are those of members that no configuration names: added at runtime, or heard of in a handshake.
 	Addresses map[ServerID]string
+	// HasLog: the log has been created. An empty one in its place would forget what this instance has acknowledged.
+	HasLog bool `json:",omitempty"`
 }
 
 func (id *identity) serverID() ServerID { return newServerID(id.Name, commitlog.UUID(id.Instance)) }
@@ -163,6 +165,21 @@ func (d *directory) create(o *Options) error {
 		*id = identity{Version: 1, Name: o.Name, Group: o.Group, Instance: newUUID()}
 		return nil
 	})
+}
+
+// noteLog records that the log exists. A full disk must not keep a member from starting, so the next start tries again.
+func (d *directory) noteLog() error {
+	if d.identity().HasLog {
+		return nil
+	}
+	err := d.update(func(id *identity) error {
+		id.HasLog = true
+		return nil
+	})
+	if vfs.IsFull(err) {
+		return nil
+	}
+	return err
 }
 
 // self is this member. It stays the same for as long as the directory is open.

@@ -123,6 +123,7 @@ func openLog(o *Options, id identity, damaged func(*commitlog.DamageError)) (*co
 		FS: o.FS, Dir: path.Join(o.Dir, logDir), Group: id.group(), Instance: commitlog.UUID(id.Instance),
 		SegmentBytes: o.SegmentBytes, Flush: o.Flush, FlushInterval: o.FlushInterval,
 		TailCacheBytes: o.TailCacheBytes, ReserveBytes: o.ReserveBytes, OnDamage: damaged, Logger: o.Logger.Named("commitlog"),
+		MustExist: id.HasLog,
 	})
 	return log, atStart(err)
 }

@@ -68,7 +68,7 @@ func createIfNew(o Options) error {
 	if err != nil || files.side {
 		return err
 	}
-	if len(files.segments) > 0 || len(files.setAside) > 0 {
+	if o.MustExist || len(files.segments) > 0 || len(files.setAside) > 0 {
 		return &DamageError{File: path.Join(o.Dir, sideName), Reason: "the side file is missing"}
 	}
 	if err := o.FS.SyncDir(path.Dir(path.Clean(o.Dir))); err != nil {

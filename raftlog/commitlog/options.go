@@ -60,6 +60,9 @@ type Options struct {
 	// once more. It must not block for long. Optional.
 	OnDamage func(*DamageError)
 	Logger   hclog.Logger
+	// MustExist says that the log has been opened before. If its files are gone, Open returns a *DamageError instead of
+	// starting an empty log.
+	MustExist bool
 
 	segmentBytesMin int64 // replaces defaultSegmentBytesMin in tests
 }

@@ -1,6 +1,9 @@
 package commitlog
 
 import (
+	"errors"
+	"io/fs"
+
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/vfs"
 )
@@ -16,7 +19,7 @@ const reachBytes = 32 << 20
 func (l *Log) reuse(seg *segment) error {
 	s := &spare{file: seg.file, name: spareName(l.opts.Dir, l.spareNumber.Add(1))}
 	switch err := l.fs.Rename(seg.name, s.name); {
-	case vfs.IsFull(err): // the directory has no room for another name
+	case vfs.IsFull(err), errors.Is(err, fs.ErrNotExist): // no room for another name, or somebody has deleted the file
 		seg.release()
 		return l.discard(seg.name)
 	case err != nil:

@@ -129,6 +129,28 @@ func TestAFullDiskTakesNoOtherName(t *testing.T) {
 	})
 }
 
+// An operator may delete old segments of a running member in the hope of freeing space.
+func TestRetentionPassesDeletedSegments(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := vfs.NewMem()
+		o := small(m)
+		l := mustOpen(t, o)
+		entries := entriesFrom(1, 1, 2000, 2000, 2000, 100)
+		must(t, l.Append(entries))
+		synctest.Wait()
+		want := newModel().append(entries)
+		for _, seg := range l.segments[:len(l.segments)-1] {
+			must(t, m.Remove(seg.name))
+		}
+		must(t, want.differs(l))
+		must(t, l.Retain(4))
+		must(t, l.Close())
+		l = mustOpen(t, o)
+		must(t, want.retain(4).differs(l))
+		must(t, l.Close())
+	})
+}
+
 // TestOldRecordsAreNoTornTail: wherever a process dies, what the next segment had before is not reported as an append
 // that was under way.
 func TestOldRecordsAreNoTornTail(t *testing.T) {
