@@ -9,6 +9,7 @@ import (
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
+	"github.com/raftmq/raftmq/test/simcluster"
 )
 
 // use gives a consumer group, which is created on first use, an offset, a retry topic and a dead letter.
@@ -93,6 +94,48 @@ func TestAMissedDeletionOfAConsumerGroupFinishesByItself(t *testing.T) {
 				}
 				if got := g1.leftOf("used"); got != wantUsed {
 					c.t.Errorf("used: the broker group has %q, want %q", got, wantUsed)
+				}
+			})
+		})
+	}
+}
+
+// g1 misses the deletion, and g2 has it. Then the catalog begins a new epoch.
+func TestAMissedDeletionOfAConsumerGroupOutlivesTheCatalog(t *testing.T) {
+	moveTo := func(i int) func(*cluster) {
+		return func(c *cluster) {
+			c.groups[0], c.groups[i] = c.groups[i], c.groups[0]
+			c.Groups = []*simcluster.Group{c.groups[0].Group, c.groups[1].Group, c.groups[2].Group}
+		}
+	}
+	for name, change := range map[string]func(*cluster){
+		"moved to the broker group that missed it": moveTo(1),
+		"moved to another broker group":            moveTo(2),
+		"recovered":                                func(c *cluster) { c.groups[0].recover() },
+		"wiped":                                    func(c *cluster) { c.groups[0].wipe() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, []int{1, 1, 1}, func(c *cluster) {
+				g0, g1, g2 := c.groups[0], c.groups[1], c.groups[2]
+				c.start(g0, g1, g2)
+				c.must(errors.Join(g1.at().putTopic(orders, 0), g1.at().send(orders)))
+				g1.use(reader)
+				g1.use("recreated")
+				c.run(30 * time.Second)
+				g1.crash()
+				c.run(time.Second)
+				for _, consumers := range []string{reader, "recreated"} {
+					c.must(admin.DeleteGroup(consumers, admin.Keep{})(c.ctx, admin.LeaderAt(c.client, g0.at().addr)))
+				}
+				c.must(g0.at().putGroup("recreated", 3))
+				c.run(2 * time.Second)
+				g0.crash()
+				g2.crash()
+				change(c)
+				c.start(c.groups...)
+				c.converge()
+				if deleted, recreated := g1.leftOf(reader), g1.leftOf("recreated"); deleted != "" || recreated != "settings" {
+					c.t.Errorf("the broker group has %q of the deleted consumer group, and %q of the new one", deleted, recreated)
 				}
 			})
 		})

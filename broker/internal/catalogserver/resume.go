@@ -181,7 +181,7 @@ func seed(h *Holder, base *offer, epoch string) (_ []*state.CatalogRecord, revis
 	for k, rec := range records {
 		revision = max(revision, rec.Revision+1) // a sync may have been interrupted
 		// A copy of a cluster consists of the broker groups that are restored, and each brings its own records.
-		isDroppedBookkeeping := IsBookkeeping(k) && k.Kind != kindLineage && !IsStamp(k)
+		isDroppedBookkeeping := IsBookkeeping(k) && k.Kind != kindLineage && k.Kind != KindGroupDeletion && !IsStamp(k)
 		comesWithGroup := k.Scope != "" && (req.Detached || h.Renamed)
 		if isDroppedBookkeeping || comesWithGroup {
 			delete(records, k)
