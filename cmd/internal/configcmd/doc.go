@@ -10,7 +10,7 @@
 // config.go has validate and show. init.go writes a cluster file with its secrets, and tls.go its CA and certificates.
 // certificate.go issues one more certificate later, and convert.go translates RocketMQ's files. json.go has the results
 // of -o json. For the Helm chart, init_kubernetes.go writes values and Secrets, and secret.go creates a Secret from a
-// pod. folders.go copies each machine's files into a folder.
+// pod. folders.go copies each machine's files into a folder, and folders_record.go remembers what it may delete.
 //
 // # Invariants
 //

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,7 +14,6 @@ import (
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/config"
-	"github.com/raftmq/raftmq/internal/vfs"
 )
 
 const (
@@ -25,6 +25,7 @@ const (
 
 func newConfigFolders() *cobra.Command {
 	var join []string
+	var remove bool
 	cmd := &cobra.Command{
 		Use:   "folders FILE [NODE]",
 		Short: "Write a folder for each node, ready to be copied to its machine",
@@ -34,27 +35,47 @@ nodes nor that of the CA.
 
 The folders are copies. After you change the cluster file, a secret or a certificate, run the command again to
 update them. For a node that the cluster file does not list, give its name and the --join addresses that
-raftmq node add has printed.`,
-		Example: "  raftmq config folders cluster.hcl\n  raftmq config folders cluster.hcl n3 --join 10.0.0.10:40911,10.0.0.11:40911",
-		Args:    command.Usage(cobra.RangeArgs(1, 2)),
+raftmq node add has printed.
+
+The command deletes the copies that a node no longer needs, and the folders of nodes that have left the cluster
+file. After raftmq node remove, give the node's name and --remove. It never deletes or replaces a file that it did
+not write, or that you have changed.`,
+		Example: "  raftmq config folders cluster.hcl\n  raftmq config folders cluster.hcl n3 --join 10.0.0.10:40911,10.0.0.11:40911\n" +
+			"  raftmq config folders cluster.hcl n0 --remove",
+		Args: command.Usage(cobra.RangeArgs(1, 2)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(join) > 0 && len(args) < 2 {
 				return command.Usagef("--join is for one added node: give its name after the cluster file")
+			}
+			if remove && (len(args) < 2 || len(join) > 0) {
+				return command.Usagef("--remove is for one node: give its name after the cluster file, and no --join")
 			}
 			for _, address := range join {
 				if err := config.CheckForm("address", address); err != nil {
 					return command.Usagef("--join: %w", err)
 				}
 			}
-			folders, err := writeFolders(cmd, args[0], args[1:], join)
+			var result prepared
+			var err error
+			if remove {
+				result, err = removeFolder(cmd, args[0], args[1])
+			} else {
+				result, err = writeFolders(cmd, args[0], args[1:], join)
+			}
+			if len(result.Deleted) > 0 {
+				fmt.Fprintf(cmd.OutOrStdout(), "deleted %s\n", strings.Join(result.Deleted, ", "))
+			}
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "wrote %s\n", strings.Join(folders, ", "))
-			return command.PrintJSON(cmd, prepared{folders})
+			if len(result.Folders) > 0 {
+				fmt.Fprintf(cmd.OutOrStdout(), "wrote %s\n", strings.Join(result.Folders, ", "))
+			}
+			return command.PrintJSON(cmd, result)
 		},
 	}
 	cmd.Flags().StringSliceVar(&join, "join", nil, "Raft `ADDRESSES` through which an added node finds the cluster")
+	cmd.Flags().BoolVar(&remove, "remove", false, "delete the folder of a node that has left the cluster")
 	return command.WithJSON(cmd)
 }
 
@@ -65,53 +86,109 @@ type folderFile struct {
 	mode fs.FileMode
 }
 
-// writeFolders writes the folders of nodes, and returns their paths. Without nodes, it writes those of the cluster
-// file's nodes and of the added nodes that have one. It writes nothing unless it can read all files.
-func writeFolders(cmd *cobra.Command, file string, nodes, join []string) (folders []string, err error) {
+// writeFolders updates the folders of nodes. Without nodes, it updates those of the cluster file's nodes and of the
+// added nodes that have one, and deletes those of the nodes that have left the file. It changes nothing unless it can
+// read all files, and may replace all copies.
+func writeFolders(cmd *cobra.Command, file string, nodes, join []string) (result prepared, err error) {
 	absolute, err := filepath.Abs(file)
 	if err != nil {
-		return nil, err
+		return result, err
 	}
 	loaded, err := config.Load(config.Source{File: absolute})
 	if err != nil {
-		return nil, err
+		return result, err
 	}
 	c, root := &loaded.WithLayout(nil).Config, filepath.Join(filepath.Dir(file), foldersDir)
+	record, err := readFolderRecord(root)
+	if err != nil {
+		return result, err
+	}
+	var gone []string
 	if len(nodes) == 0 {
-		nodes = slices.Compact(slices.Sorted(slices.Values(append(c.Nodes(), nodesWithFolders(root)...))))
+		nodes, gone = currentNodes(c, record)
 	}
 	contents := map[string][]folderFile{}
 	for _, node := range nodes {
 		if err := config.CheckForm("name", node); err != nil {
-			return nil, command.Usagef("%w", err)
+			return result, command.Usagef("%w", err)
 		}
-		folder := filepath.Join(root, node)
-		hasEnv := exists(filepath.Join(folder, nodeEnvFile)) // it may have the addresses of an earlier --join
+		hasEnv := exists(filepath.Join(root, node, nodeEnvFile)) // it may have the addresses of an earlier --join
 		if !hasEnv && len(join) == 0 && !slices.Contains(c.Nodes(), node) {
-			return nil, command.Usagef("%s does not list node %s; for an added node, give the --join addresses that raftmq node add has printed", file, node)
+			return result, command.Usagef("%s does not list node %s; for an added node, give the --join addresses that raftmq node add has printed", file, node)
 		}
-		if contents[folder], err = readNodeFiles(cmd, absolute, c, node); err != nil {
-			return nil, err
+		if contents[node], err = readNodeFiles(cmd, absolute, c, node); err != nil {
+			return result, err
 		}
 		if !hasEnv || len(join) > 0 {
-			contents[folder] = append(contents[folder], nodeEnv(node, join))
+			contents[node] = append(contents[node], nodeEnv(node, join))
 		}
-		folders = append(folders, folder)
-	}
-	if err := os.MkdirAll(root, 0o700); err != nil {
-		return nil, err
-	}
-	for _, folder := range folders {
-		for _, f := range contents[folder] {
-			if err := f.writeInto(folder); err != nil {
-				return nil, err
+		for _, f := range contents[node] {
+			if _, err := record.mayWrite(node, f); err != nil {
+				return result, err
 			}
 		}
+	}
+	if err := os.MkdirAll(root, 0o700); err != nil {
+		return result, err
+	}
+	result.Folders = []string{}
+	for _, node := range nodes {
+		err = errors.Join(err, updateFolder(cmd, record, node, contents[node]))
+		result.Folders = append(result.Folders, filepath.Join(root, node))
+	}
+	for _, node := range gone {
+		err = errors.Join(err, record.prune(cmd.ErrOrStderr(), node))
 	}
 	if config.Format(file) != "hcl" {
 		fmt.Fprintln(cmd.ErrOrStderr(), "warning: the systemd units read cluster.hcl; change their ExecStart to cluster.yaml")
 	}
-	return folders, nil
+	result.Deleted = record.deleted
+	return result, errors.Join(err, record.save())
+}
+
+// updateFolder makes a node's folder hold files and node.env, and nothing else that was written before.
+func updateFolder(cmd *cobra.Command, record *folderRecord, node string, files []folderFile) error {
+	delete(record.Removed, node)
+	keep := []string{nodeEnvFile}
+	for _, f := range files {
+		if err := record.write(node, f); err != nil {
+			return err
+		}
+		keep = append(keep, filepath.ToSlash(f.name))
+	}
+	return record.prune(cmd.ErrOrStderr(), node, keep...)
+}
+
+// removeFolder deletes a node's folder, and keeps later runs from writing it again. The cluster file may still list a
+// node that was removed.
+func removeFolder(cmd *cobra.Command, file, node string) (prepared, error) {
+	record, err := readFolderRecord(filepath.Join(filepath.Dir(file), foldersDir))
+	if err != nil {
+		return prepared{}, err
+	}
+	if record.Files[node] == nil && !record.Removed[node] {
+		return prepared{}, command.Usagef("this command has written no folder for node %s in %s", node, record.root)
+	}
+	record.Removed[node] = true
+	err = errors.Join(record.prune(cmd.ErrOrStderr(), node), record.save())
+	return prepared{Folders: []string{}, Deleted: record.deleted}, err
+}
+
+// currentNodes returns the nodes that need a folder, and those that got one from a cluster file that no longer names
+// them. An added node was never in the file, and differs from those by the --join addresses in its node.env.
+func currentNodes(c *config.Config, record *folderRecord) (nodes, gone []string) {
+	listed, added := c.Nodes(), maps.Collect(c.AddedHosts.All())
+	for _, node := range slices.Compact(slices.Sorted(slices.Values(append(nodesWithFolders(record.root), listed...)))) {
+		wasListed := record.owns(node, nodeEnvFile) && record.Files[node][nodeEnvFile] == checksum(nodeEnv(node, nil).text)
+		switch {
+		case record.Removed[node]:
+		case wasListed && !slices.Contains(listed, node) && added[node] == "":
+			gone = append(gone, node)
+		default:
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes, gone
 }
 
 func nodesWithFolders(root string) (nodes []string) {
@@ -187,16 +264,4 @@ func readFolderFile(path, name string) (folderFile, error) {
 	}
 	text, err := os.ReadFile(path)
 	return folderFile{name, text, info.Mode().Perm()}, err
-}
-
-// writeInto replaces an earlier copy, including its permissions.
-func (f folderFile) writeInto(folder string) error {
-	path := filepath.Join(folder, f.name)
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return err
-	}
-	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return vfs.WriteNew(path, f.text, f.mode)
 }

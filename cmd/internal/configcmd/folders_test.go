@@ -1,6 +1,7 @@
 package configcmd
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -94,6 +95,107 @@ func TestFoldersFollowChangesAndAddedNodes(t *testing.T) {
 	checkFolder(t, file, "n3", sharedFiles+" s3-access-key tls/n3.key tls/n3.pem", "RAFTMQ_NODE=n3\nRAFTMQ_JOIN="+join+"\n")
 	checkFolder(t, file, "n0", sharedFiles+" s3-access-key tls/n0.key tls/n0.pem tls/namesrv.key tls/namesrv.pem", "RAFTMQ_NODE=n0\n")
 	run(command.ExitFailed, "nodes exists", "init", filepath.Join(dir, "second.hcl"), "--hosts", exampleHosts, "--folders")
+}
+
+// workstation is a directory with the files and folders of a secure cluster.
+type workstation struct {
+	t         *testing.T
+	file, dir string
+}
+
+func newWorkstation(t *testing.T) workstation {
+	file := initFile(t, "hcl", "--secure", "--folders")
+	return workstation{t, file, filepath.Dir(file)}
+}
+
+func (w workstation) folders(code int, stderr string, args ...string) {
+	w.t.Helper()
+	if r := raftmq(w.t, nil, append([]string{"config", "folders", w.file}, args...)...); r.Code != code || !strings.Contains(r.Stderr, stderr) {
+		w.t.Fatalf("%q: %+v, want code %d and %q", args, r, code, stderr)
+	}
+}
+
+func (w workstation) write(name, text string) {
+	w.t.Helper()
+	if err := os.WriteFile(filepath.Join(w.dir, name), []byte(text), 0o600); err != nil {
+		w.t.Fatal(err)
+	}
+}
+
+func (w workstation) edit(old, replacement string) {
+	w.t.Helper()
+	w.write("cluster.hcl", strings.ReplaceAll(textOf(w.t, w.file), old, replacement))
+}
+
+func (w workstation) wantEntries(dir, want string) {
+	w.t.Helper()
+	entries, err := os.ReadDir(filepath.Join(w.dir, dir))
+	var names []string
+	for _, entry := range entries {
+		names = append(names, entry.Name())
+	}
+	if got := strings.Join(names, " "); err != nil || got != want {
+		w.t.Errorf("%s has %q, %v; want %q", dir, got, err, want)
+	}
+}
+
+func TestFoldersLoseObsoleteSecretsAndRemovedNodes(t *testing.T) {
+	w := newWorkstation(t)
+	w.write("raft.secret.2", config.NewSecret())
+	w.edit(`"raft.secret"`, `"raft.secret.2"`)
+	w.folders(0, "")
+	checkFolder(t, w.file, "n0", strings.Replace(sharedFiles, "raft.secret", "raft.secret.2", 1)+" tls/namesrv.key tls/namesrv.pem tls/n0.key tls/n0.pem",
+		"RAFTMQ_NODE=n0\n")
+
+	for _, node := range []string{"n3", "n4"} {
+		if r := raftmq(t, nil, "config", "certificate", node, "--hosts", "10.0.0.13", "--dir", filepath.Join(w.dir, certificatesDir)); r.Code != 0 {
+			t.Fatalf("%+v", r)
+		}
+	}
+	w.folders(0, "", "n4", "--join", "10.0.0.10:40911")
+	w.edit(`"n2"`, `"n3"`)
+	w.folders(0, "")
+	w.wantEntries(foldersDir, recordFile+" n0 n1 n3 n4")
+
+	w.folders(command.ExitUsage, "--remove", "--remove")
+	w.folders(command.ExitUsage, "no folder", "..", "--remove")
+	for _, node := range []string{"n0", "n4", "n4"} {
+		w.folders(0, "", node, "--remove")
+	}
+	w.folders(0, "")
+	w.wantEntries(foldersDir, recordFile+" n1 n3")
+	w.folders(0, "", "n0")
+	w.folders(0, "")
+	w.wantEntries(foldersDir, recordFile+" n0 n1 n3")
+}
+
+func TestFoldersKeepFilesThatTheCommandDidNotWrite(t *testing.T) {
+	w := newWorkstation(t)
+	w.write("nodes/n0/variables.env", "own")
+	w.write("nodes/n0/admin.token", "changed")
+	w.write("raft.secret", config.NewSecret())
+	w.folders(command.ExitFailed, "admin.token is not as this command wrote it")
+	if textOf(t, filepath.Join(w.dir, "nodes/n1/raft.secret")) == textOf(t, filepath.Join(w.dir, "raft.secret")) {
+		t.Error("a command that failed has changed a folder")
+	}
+	w.folders(0, "admin.token is no longer needed", "n0", "--remove")
+	w.wantEntries("nodes/n0", "admin.token variables.env")
+
+	link := filepath.Join(w.dir, "nodes/n1", certificatesDir)
+	if err := errors.Join(os.RemoveAll(link), os.Symlink(filepath.Join(w.dir, certificatesDir), link)); err != nil {
+		t.Fatal(err)
+	}
+	w.folders(0, "")
+	w.folders(0, "", "n1", "--remove")
+	if w.wantEntries("nodes/n1", certificatesDir); !exists(filepath.Join(w.dir, certificatesDir, "n1.key")) {
+		t.Error("an original was deleted through a link")
+	}
+
+	if err := os.Remove(filepath.Join(w.dir, foldersDir, recordFile)); err != nil {
+		t.Fatal(err)
+	}
+	w.folders(0, "", "n2")
+	w.folders(command.ExitUsage, "no folder", "n2", "--remove")
 }
 
 // A new key that names a file must be added to namedFiles.

@@ -331,9 +331,11 @@ func (o *configInitCommand) writeTo(cmd *cobra.Command, file string) error {
 		fmt.Fprintf(cmd.OutOrStdout(), "its hosts are examples (%s): replace them, or create the file with --hosts\n", strings.Join(o.hosts, ", "))
 	}
 	if o.folders {
-		if result.Folders, err = writeFolders(cmd, file, nil, nil); err != nil {
+		written, err := writeFolders(cmd, file, nil, nil)
+		if err != nil {
 			return err
 		}
+		result.Folders = written.Folders
 		o.printFolders(cmd.OutOrStdout(), file)
 	} else {
 		o.printCopyList(cmd.OutOrStdout(), file)

@@ -52,6 +52,7 @@ type initialization struct {
 // prepared is the JSON output of config folders.
 type prepared struct {
 	Folders []string `json:"folders"`
+	Deleted []string `json:"deleted,omitempty"` // files
 }
 
 // issued is the JSON output of config certificate.
