@@ -136,6 +136,7 @@ func TestAdvertisedAddressIsReadFromAFile(t *testing.T) {
 func TestBadFixtureOptionsAreUsageErrors(t *testing.T) {
 	for _, tt := range []struct{ env, flag, want string }{
 		{"", "--topic=a b", `--topic "a b"`},
+		{"", "--when-full=keep", "use refuse or delete"},
 		{"", "--topic=orders:0", "number of queues"},
 		{"", "--topic=orders:4:SORTED", "message type"},
 		{"", "--group=a/b", `--group "a/b"`},

@@ -27,7 +27,7 @@ type serverCommand struct {
 	grpcPort                int
 	pidFile                 string
 	freePorts, ephemeral    bool
-	advertise               string
+	advertise, whenFull     string
 	topics, groups          []string
 	output                  command.Output
 }
@@ -68,6 +68,8 @@ admin, data and pid. Stop the server with SIGTERM or SIGINT.`,
 	cmd.Flags().StringSliceVar(&o.topics, "topic", nil, "create the topic `NAME[:QUEUES[:TYPE]]` if it is missing; repeat or separate with commas (default $"+topicsVariable+")")
 	cmd.Flags().StringSliceVar(&o.groups, "group", nil, "create the consumer group `NAME` if it is missing; repeat or separate with commas (default $"+groupsVariable+")")
 	cmd.Flags().StringVar(&o.advertise, "advertise", "", "broker `HOST:PORT` advertised to 4.x clients behind a port mapping; @FILE waits for a line with the address in FILE (default: --host and --port)")
+	cmd.Flags().StringVar(&o.whenFull, "when-full", "", "what a full disk costs: `MODE` refuse keeps unread messages and refuses sends, delete deletes them (default refuse; delete with --ephemeral, and for data from 0.8 or earlier)")
+	command.CompleteFlag(cmd, "when-full", "refuse", "delete")
 	o.output.Add(cmd)
 	return cmd
 }
@@ -126,6 +128,9 @@ func (o *serverCommand) check() error {
 	if o.listen != "" && config.CheckForm("host", o.listen) != nil {
 		return command.Usagef("--listen: %q is not a valid listen address; omit the port, e.g. 0.0.0.0", o.listen)
 	}
+	if o.whenFull != "" && o.whenFull != "refuse" && o.whenFull != "delete" {
+		return command.Usagef("--when-full %q: use refuse or delete", o.whenFull)
+	}
 	return command.CheckHost("--host", o.host)
 }
 
@@ -166,7 +171,7 @@ func (o *serverCommand) run(cmd *cobra.Command) (err error) {
 	if o.ephemeral {
 		base.DataDir = os.TempDir()
 	}
-	c, err := o.settings.Load(cmd, &base)
+	c, err := o.load(cmd, base)
 	if err != nil {
 		return err
 	}
