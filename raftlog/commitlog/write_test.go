@@ -459,17 +459,21 @@ func TestZerosAreWrittenAheadOfSmallAppendsOnly(t *testing.T) {
 	o := small(m)
 	o.SegmentBytes, o.UnsyncedBytesMax = 1<<20, 256<<10 // zeros of 32 KiB
 	l := mustOpen(t, o)
-	times := 0
+	times, written := 0, 0
 	m.AddHook(func(op *vfs.Op) error {
-		if op.Kind == vfs.OpWrite && op.Path == segmentName(o.Dir, 0) && op.Length == 32<<10 {
-			times++
+		if op.Kind == vfs.OpWrite && op.Path == segmentName(o.Dir, 0) {
+			written += op.Length
 		}
 		return nil
 	})
 	next := offset.Index(1)
 	add := func(n, size int) {
 		for range n {
+			written = 0
 			must(t, l.Append(entriesFrom(next, 1, size)))
+			if written > 32<<10 {
+				times++
+			}
 			next++
 		}
 	}
@@ -499,4 +503,25 @@ func TestZerosAreWrittenAheadOfSmallAppendsOnly(t *testing.T) {
 		t.Error("no zeros after a truncation")
 	}
 	checkEntries(t, l, entriesFrom(50, 1, 960))
+}
+
+func TestZerosAreWrittenInAlignedPieces(t *testing.T) {
+	m := vfs.NewMem()
+	o := small(m)
+	o.SegmentBytes, o.UnsyncedBytesMax = 4<<20, 8<<20 // zeros of 1 MiB
+	l := mustOpen(t, o)
+	var written int64
+	m.AddHook(func(op *vfs.Op) error {
+		if op.Kind == vfs.OpWrite && op.Path == segmentName(o.Dir, 0) {
+			from, to := op.Offset, op.Offset+int64(op.Length)
+			if written += to - from; from/zeroPieceBytes != (to-1)/zeroPieceBytes {
+				t.Errorf("the write from %d to %d crosses a multiple of %d", from, to, zeroPieceBytes)
+			}
+		}
+		return nil
+	})
+	must(t, l.Append(entriesFrom(1, 1, 960)))
+	if written < 1<<20 {
+		t.Errorf("%d bytes were written, want at least 1 MiB", written)
+	}
 }

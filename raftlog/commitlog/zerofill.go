@@ -4,6 +4,10 @@ package commitlog
 // take to write.
 const appendsPerZeroFill = 8
 
+// zeroPieceBytes is the most zeros of one write. Linux may cache a whole write as one unit (a large folio), and then
+// does the work for all of that unit at each small append to it, and charges all of it to the process as written.
+const zeroPieceBytes = 32 << 10
+
 // recentAppends holds the sizes of the latest appends in bytes, newest first.
 type recentAppends [appendsPerZeroFill]int64
 
@@ -33,8 +37,12 @@ func (l *Log) zeroAhead(need int64) error {
 		return nil
 	}
 	to := min(from+fillBytes, seg.allocated)
-	if err := l.writeAt(l.w.zeros[:to-from], from); err != nil {
-		return fullError(err)
+	for at := from; at < to; {
+		end := min(at-at%zeroPieceBytes+zeroPieceBytes, to) // the units are aligned
+		if err := l.writeAt(l.w.zeros[:end-at], at); err != nil {
+			return fullError(err)
+		}
+		at = end
 	}
 	seg.written = to
 	return nil
