@@ -18,6 +18,10 @@ const (
 	setUpList     = 250 // topics or consumer groups in one request
 	setUpParallel = 32  // requests in flight
 	setUpTimeout  = time.Minute
+	// startSpread is the time of a long poll. Consumers that started together would also commit and renew their polls
+	// together, in bursts that the independent applications of a company do not cause.
+	startSpread = 15 * time.Second
+	startGapMax = 50 * time.Millisecond // a few consumers cause no burst
 )
 
 // setUp creates the topics and consumer groups, and sets every consumer group to the end of its topic.
@@ -171,7 +175,9 @@ func (w *mixedWork) startConsumers(ctx context.Context) error {
 			return err
 		}
 	}
+	began, gap := time.Now(), min(startSpread/time.Duration(len(consumers)), startGapMax)
 	return forEach(ctx, len(consumers), func(ctx context.Context, i int) error {
+		pause(ctx, time.Until(began.Add(time.Duration(i)*gap)))
 		running.Go(func() { _ = consumers[i].Run(runCtx) }) // it fails only if its client has another consumer
 		return await(ctx, func() error {
 			if have := len(consumers[i].Queues()); have < len(w.queues[i]) {
