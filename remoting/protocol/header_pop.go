@@ -13,6 +13,9 @@ const (
 // cache, so a raftmq broker may return as many from a backlog. RocketMQ ignores it.
 const FieldPrefetch = "raftmq.prefetch"
 
+// PrefetchMax is the most messages of one response to a pop with FieldPrefetch. A request for more gets that many.
+const PrefetchMax = 256
+
 // PopMessageHeader is the header of code 200050. Source: PopMessageRequestHeader, and a field that is this project's
 // own.
 type PopMessageHeader struct {

@@ -10,9 +10,6 @@ import (
 // A push consumer has one pop at a time for each broker group, and each pop waits for a quorum. With
 // lease.MessagesMax messages in a pop, that wait would limit its rate, and every few messages would cost a log entry.
 
-// prefetchMax is the most messages of one response. A request for more gets that many.
-const prefetchMax = 256
-
 // decodePrefetch reads protocol.FieldPrefetch, and returns 0 without it.
 func decodePrefetch(ext protocol.Fields) (int, error) {
 	text, given := ext.Get(protocol.FieldPrefetch)
@@ -23,7 +20,7 @@ func decodePrefetch(ext protocol.Fields) (int, error) {
 	if err != nil || n < 1 {
 		return 0, rpc.Refuse(rpc.ErrBadParameter, "%s is %q, it has to be a positive number", protocol.FieldPrefetch, rpc.Truncate(text))
 	}
-	return min(n, prefetchMax), nil
+	return min(n, protocol.PrefetchMax), nil
 }
 
 // messagesMax returns how many messages the next scan may take for req. It prefetches only from a backlog whose order
