@@ -31,6 +31,9 @@ func search(full bool) []phase {
 				sampled(" setups=$(shuf -n1 -e floating haproxy neither) faults=$(shuf -n1 -e kill freeze power partition rolling)")},
 			{name: "overload", script: "scripts/overload.sh" + sampled(" 2")},
 			// These start many JVMs or clients at once, which time out beside other suites.
+			{name: "grpc-defaults", tests: &goTest{dir: "test/compat/v5", flags: "-parallel 4 -timeout 20m", packages: ".",
+				args: "-request-timeout 3s -anonymous"}},
+			{name: "grpc-groups", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m", packages: ".", args: "-groups 2 -own-proxy -swap-zones"}},
 			{name: "default-consumers", tests: &goTest{flags: "-timeout 30m", packages: "./test/defaults", args: "-java 5.5.0"}},
 			{name: "credentials", tests: &goTest{env: `COMPAT_CLIENTS='java-4.9.8 java-5.5.0 spring-2.3.6 node cpp'`, dir: "test/compat",
 				flags: "-timeout 20m -run 'TestAccessOfStockClients|TestFeaturesWithCredentials'", packages: "."}},
@@ -68,8 +71,6 @@ func realTimeStages() []stage {
 		{name: "resize", tests: &goTest{dir: "test/compat", flags: "-timeout 20m -run TestResizeAndRetire", packages: ".", args: "-resize 5.5.0"}},
 		{name: "static-topics", tests: &goTest{dir: "test/compat", flags: "-timeout 20m -run 'TestStreamsCounts|TestStockClientsOnAStaticTopic'",
 			packages: ".", args: "-static"}},
-		{name: "grpc-defaults", tests: &goTest{dir: "test/compat/v5", flags: "-parallel 4 -timeout 20m", packages: ".", args: "-request-timeout 3s -anonymous"}},
-		{name: "grpc-groups", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m", packages: ".", args: "-groups 2 -own-proxy -swap-zones"}},
 		{name: "mqadmin", tests: &goTest{dir: "test/compat", flags: "-timeout 20m -run TestMQAdminBesideOurs", packages: ".", args: "-mqadmin-all"}},
 		{name: "grpc-lite", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m -run 'TestLiteTopics|TestLeaderDies'",
 			packages: ".", args: "-groups 2 -lite"}},
