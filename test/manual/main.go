@@ -5,15 +5,16 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io/fs"
 	"maps"
 	"os"
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 	"slices"
-	"strings"
 	"syscall"
+
+	"github.com/raftmq/raftmq/test/transcript"
 )
 
 // Commands that prepare a dev cluster for a page.
@@ -22,6 +23,8 @@ const (
 	createTopic = " && raftmq topic create orders --queues 2"
 	sixOrders   = ` && raftmq topic produce orders -m "order 1015" --count 6`
 	consumed    = " && raftmq topic consume orders --group billing --from first --count 6"
+	keyedOrder  = ` && raftmq topic produce orders --key 4711 -m "order 4711"`
+	authority   = " && raftmq config init cluster.hcl --hosts 10.0.0.10 --tls"
 	archived    = ` && until raftmq tier status --topics | grep -q '^orders'; do sleep 1; done`
 	backedUp    = ` && until grep -rq '"restorable"' raftmq-dev/tier; do sleep 1; done`
 	emptied     = " && raftmq dev down && rm -r raftmq-dev/n? && ! raftmq dev up --timeout 10s" // the nodes wait as a standby
@@ -31,35 +34,40 @@ const (
 // pages has every page with a transcript, and the command that starts the cluster that the page assumes.
 // A page without one starts its own, or needs none.
 var pages = map[string]string{
-	"README.md":             devUp,
-	"deploy/README.md":      "",
-	"docs/apply.md":         devUp,
-	"docs/backup.md":        devUp + " --tier" + createTopic + sixOrders + archived + backedUp,
-	"docs/cluster.md":       devUp + createTopic,
-	"docs/compaction.md":    devUp,
-	"docs/failover.md":      devUp + createTopic,
-	"docs/grpc.md":          devUp,
-	"docs/java-examples.md": devUp,
-	"docs/light-queues.md":  devUp,
-	"docs/lite-topics.md":   devUp,
-	"docs/login.md":         "",
-	"docs/messaging.md":     devUp + createTopic + sixOrders + consumed,
-	"docs/migration.md":     devUp + " && " + oldCluster + createTopic + sixOrders,
-	"docs/monitoring.md":    devUp,
-	"docs/mqadmin.md":       devUp,
-	"docs/nodes.md":         devUp + " --nodes 5",
-	"docs/operations.md":    devUp + createTopic + sixOrders + consumed,
-	"docs/priorities.md":    devUp,
-	"docs/quotas.md":        devUp,
-	"docs/recovery.md":      devUp + createTopic + ` && raftmq topic produce orders -m "order 1015" && raftmq cluster status`,
-	"docs/resize.md":        devUp + " --shared-nodes",
-	"docs/security.md":      devUp,
-	"docs/standby.md":       devUp + " --tier" + createTopic + sixOrders + archived + backedUp + emptied,
-	"docs/static-topics.md": devUp + " --shared-nodes",
-	"docs/status.md":        devUp,
-	"docs/tier.md":          devUp + " --tier" + createTopic + sixOrders + archived,
-	"docs/tutorial.md":      "",
-	"docs/upgrades.md":      devUp,
+	"README.md":                    devUp,
+	"docs/apply.md":                devUp,
+	"docs/backup.md":               devUp + " --tier" + createTopic + sixOrders + archived + backedUp,
+	"docs/bench.md":                devUp,
+	"docs/cluster.md":              devUp + createTopic,
+	"docs/compaction.md":           devUp,
+	"docs/failover.md":             devUp + createTopic,
+	"docs/grpc.md":                 devUp,
+	"docs/http-api.md":             devUp + createTopic,
+	"docs/install.md":              "",
+	"docs/java-examples.md":        devUp,
+	"docs/light-queues.md":         devUp + " && openssl rand -hex 16 >password && raftmq user create shop --password-file password",
+	"docs/lite-topics.md":          devUp,
+	"docs/login.md":                "",
+	"docs/messaging.md":            devUp + createTopic + sixOrders + consumed,
+	"docs/migration.md":            devUp + " && " + oldCluster + createTopic + sixOrders,
+	"docs/monitoring.md":           devUp,
+	"docs/mqadmin.md":              devUp,
+	"docs/nodes.md":                devUp + " --nodes 5",
+	"docs/operations.md":           devUp + createTopic + sixOrders + consumed,
+	"docs/priorities.md":           devUp,
+	"docs/quotas.md":               devUp,
+	"docs/recovery.md":             devUp + createTopic + ` && raftmq topic produce orders -m "order 1015" && raftmq cluster status`,
+	"docs/resize.md":               devUp + " --shared-nodes",
+	"docs/rocketmq.md":             "",
+	"docs/security.md":             devUp + authority,
+	"docs/standby.md":              devUp + " --tier" + createTopic + sixOrders + archived + backedUp + emptied,
+	"docs/static-topics.md":        devUp + " --shared-nodes",
+	"docs/status.md":               devUp,
+	"docs/testing-applications.md": "",
+	"docs/tier.md":                 devUp + " --tier" + createTopic + sixOrders + archived,
+	"docs/troubleshooting.md":      devUp + createTopic + sixOrders + consumed + keyedOrder + " && raftmq group pause billing && raftmq dev kill leader",
+	"docs/tutorial.md":             "",
+	"docs/upgrades.md":             devUp,
 }
 
 func main() {
@@ -117,44 +125,52 @@ func runPage(ctx context.Context, s *session, name string) (err error) {
 	if err := s.open(ctx, start); err != nil {
 		return err
 	}
-	var outputs []string
-	for _, step := range parse(string(text)) {
-		switch step := step.(type) {
-		case file:
-			err = os.WriteFile(filepath.Join(s.dir, step.name), []byte(step.text), 0o600)
-		case receipt:
-			err = s.awaitReceipt(ctx, step)
-		case command:
-			var output string
-			output, err = s.follow(ctx, step)
-			outputs = append(outputs, output)
-		}
-		if err != nil {
+	position := 0
+	for _, b := range transcript.Blocks(string(text)) {
+		if err := awaitReceipts(ctx, s, text[position:b.Start]); err != nil {
 			return err
 		}
+		if err := runBlock(ctx, s, name, b); err != nil {
+			return err
+		}
+		position = b.End
 	}
-	if !s.recording {
-		return nil
-	}
-	return writeOutputs(name, outputs)
+	return awaitReceipts(ctx, s, text[position:])
 }
 
-// writeOutputs updates a page, and its Chinese translation if it has one.
-func writeOutputs(page string, outputs []string) error {
-	for _, name := range []string{page, strings.TrimSuffix(page, ".md") + ".zh-CN.md"} {
-		text, err := os.ReadFile(name)
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
-		} else if err != nil {
-			return err
-		}
-		updated, err := withOutputs(string(text), outputs)
-		if err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
-		if err := os.WriteFile(name, []byte(updated), 0o644); err != nil {
+// receipt matches a line that the consumer in the second terminal must print.
+var receipt = regexp.MustCompile("prints `(received [^`]+)`")
+
+func awaitReceipts(ctx context.Context, s *session, prose []byte) error {
+	for _, match := range receipt.FindAllSubmatch(prose, -1) {
+		if err := s.awaitReceipt(ctx, string(match[1])); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func runsHere(page string, b transcript.Block) bool {
+	return b.IsTranscript() && !transcript.NeedsMachines(page, b.Heading)
+}
+
+func runBlock(ctx context.Context, s *session, page string, b transcript.Block) error {
+	if b.File != "" {
+		return os.WriteFile(filepath.Join(s.dir, b.File), []byte(b.Text), 0o600)
+	}
+	if !runsHere(page, b) {
+		return nil
+	}
+	var outputs []string
+	for _, c := range b.Commands() {
+		output, err := s.follow(ctx, c)
+		if err != nil {
+			return err
+		}
+		outputs = append(outputs, output)
+	}
+	if !s.recording {
+		return nil
+	}
+	return transcript.Record(page, b.Index, outputs)
 }

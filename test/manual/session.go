@@ -10,9 +10,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
+
+	"github.com/raftmq/raftmq/test/transcript"
 )
 
 const (
@@ -28,7 +29,9 @@ const (
 
 var (
 	// showsState matches the commands that change nothing, and can therefore be repeated.
-	showsState = regexp.MustCompile(`^raftmq \w+ (status|lag|trace|describe|list)\b`)
+	showsState = regexp.MustCompile(`^raftmq \w+ (status|lag|trace|describe|list|getSyncStateSet)\b|^raftmq events`)
+	// dependsOnMachine matches the commands whose lines differ with the machine and its load. Only their exit codes count.
+	dependsOnMachine = regexp.MustCompile(`^raftmq (doctor|bench|events --since)`)
 	// javaTimeout happens to a cold JVM on a busy machine, because the examples keep the client's timeout of 3 s.
 	javaTimeout = regexp.MustCompile(`Remoting(TooMuchRequest|Timeout|SendRequest|Connect)Exception`)
 	// noise is what a reader does not see: Maven's escape sequences, and the JVM's note about javaOptions.
@@ -40,9 +43,9 @@ type session struct {
 	binary    string
 	recording bool
 
-	dir      string
-	exports  string // the page's export commands so far
-	consumer *consumer
+	dir     string
+	exports string // the page's export commands so far
+	program *program
 }
 
 // open prepares the directory, and runs the command that starts the cluster, if there is one.
@@ -56,20 +59,20 @@ func (s *session) open(ctx context.Context, start string) (err error) {
 	if err := os.CopyFS(filepath.Join(s.dir, "examples/java"), os.DirFS("examples/java")); err != nil || start == "" {
 		return err
 	}
-	_, err = s.execute(ctx, command{line: start})
+	_, err = s.execute(ctx, transcript.Command{Line: start})
 	return err
 }
 
 func (s *session) close() error {
-	if s.consumer != nil {
-		s.consumer.stop()
+	if s.program != nil {
+		s.program.stop()
 	}
 	if s.dir == "" {
 		return nil
 	}
 	clusters, _ := fs.Glob(os.DirFS(s.dir), "raftmq-dev*") // the pattern is valid
 	for _, dir := range clusters {
-		if _, err := s.execute(context.Background(), command{line: "raftmq dev down --dir " + dir}); err != nil {
+		if _, err := s.execute(context.Background(), transcript.Command{Line: "raftmq dev down --dir " + dir}); err != nil {
 			return err
 		}
 	}
@@ -77,27 +80,29 @@ func (s *session) close() error {
 }
 
 // follow runs a command of the page and returns its output. Unless it is recording, the output must be the page's.
-func (s *session) follow(ctx context.Context, c command) (output string, err error) {
-	fmt.Println("$", c.line)
+func (s *session) follow(ctx context.Context, c transcript.Command) (output string, err error) {
+	fmt.Println("$", c.Line)
 	switch {
-	case strings.HasPrefix(c.line, "export "):
-		s.exports += c.line + "\n"
+	case strings.HasPrefix(c.Line, "export "):
+		s.exports += c.Line + "\n"
 		return "", nil
-	case strings.HasSuffix(c.line, "OrderConsumer"):
-		return "", s.startConsumer(ctx, c.line)
-	case s.recording && showsState.MatchString(c.line):
+	case strings.HasSuffix(c.Line, "OrderConsumer"):
+		return "", s.startProgram(ctx, c.Line)
+	case s.recording && showsState.MatchString(c.Line):
 		if err := pause(ctx, readingTime); err != nil {
 			return "", err
 		}
 	}
-	dependsOnMachine := strings.HasPrefix(c.line, "raftmq doctor")
-	compare := !s.recording && !dependsOnMachine
+	run := s.execute
+	if strings.HasPrefix(c.Line, "raftmq server") {
+		run = func(ctx context.Context, c transcript.Command) (string, error) { return s.startServer(ctx, c.Line) }
+	}
+	compare := !s.recording && !dependsOnMachine.MatchString(c.Line)
 	for deadline := time.Now().Add(patience); ; {
-		output, err = s.execute(ctx, c)
-		if err == nil && compare && !slices.Equal(shape(output), shape(c.output)) {
-			err = fmt.Errorf("%s printed:\n%sbut the page shows:\n%sif the change is intended, run this command with -record", c.line, output, c.output)
+		if output, err = run(ctx, c); err == nil && compare {
+			err = c.Compare(output)
 		}
-		repeatable := showsState.MatchString(c.line) || javaTimeout.MatchString(output)
+		repeatable := showsState.MatchString(c.Line) || javaTimeout.MatchString(output)
 		if err == nil || !repeatable || time.Now().After(deadline) {
 			return output, err
 		}
@@ -108,13 +113,13 @@ func (s *session) follow(ctx context.Context, c command) (output string, err err
 }
 
 // execute runs a command once, and checks its exit code.
-func (s *session) execute(ctx context.Context, c command) (string, error) {
+func (s *session) execute(ctx context.Context, c transcript.Command) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
-	shell := s.shell(ctx, c.line)
+	shell := s.shell(ctx, c.Line)
 	out, err := shell.CombinedOutput()
-	if shell.ProcessState.ExitCode() != c.exitCode() {
-		return string(out), fmt.Errorf("%s: %w, want exit code %d:\n%s", c.line, cmp.Or(err, errors.New("succeeded")), c.exitCode(), out)
+	if shell.ProcessState.ExitCode() != c.ExitCode() {
+		return string(out), fmt.Errorf("%s: %w, want exit code %d:\n%s", c.Line, cmp.Or(err, errors.New("succeeded")), c.ExitCode(), out)
 	}
 	output := noise.ReplaceAllString(string(out), "")
 	if output != "" && !strings.HasSuffix(output, "\n") {

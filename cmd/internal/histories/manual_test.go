@@ -13,9 +13,13 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/test/simcluster"
+	"github.com/raftmq/raftmq/test/transcript"
 )
 
-var wholeManual = flag.Bool("whole-manual", false, "run all procedures in TestManual, which takes about 40 s of CPU")
+var (
+	wholeManual  = flag.Bool("whole-manual", false, "run all procedures of the manual and compare their output, which takes about 40 s of CPU")
+	recordManual = flag.Bool("record", false, "with -whole-manual, write the output into the pages instead of comparing it")
+)
 
 // procedures follow each other on one cluster. Each must run its blocks, which are named by their heading and their
 // number below it.
@@ -35,7 +39,7 @@ var procedures = []struct {
 	{(*manual).restoreBucket, false, []string{"Restore the cluster from the bucket 1"}},
 	{(*manual).loseGroup, false, []string{"Restore a broker group 1"}},
 	{(*manual).deleteTopic, true, []string{"Restore a deleted topic 1", "Restore a deleted topic 2", "Restore a deleted topic 3", "Restore a deleted topic 4"}},
-	{(*manual).giveUpGroup, false, []string{"Restore a broker group 2"}},
+	{(*manual).giveUpGroup, false, []string{"Give up a broker group that has no backup 1"}},
 	{(*manual).addNodeWithView, true, []string{"Clients in several networks 1"}},
 	{(*manual).generateBalancer, true, []string{"HAProxy 1"}},
 }
@@ -50,7 +54,7 @@ const (
 const logUpload = 12 * time.Second
 
 func TestManualHasNoUntestedBlock(t *testing.T) {
-	listed := []string{"Practise a recovery 1"} // test/manual runs it on a dev cluster
+	listed := []string{"Add a node 1", "Add a node 2", "Add a node 3"}
 	for _, p := range procedures {
 		listed = append(listed, p.blocks...)
 	}
@@ -85,6 +89,29 @@ func TestManual(t *testing.T) {
 	})
 }
 
+// TestManualAddsANode has a cluster of its own, because the other procedures assume that no member has moved.
+func TestManualAddsANode(t *testing.T) {
+	if !*wholeManual {
+		t.Skip("needs -whole-manual")
+	}
+	withManual(t, func(m *manual) {
+		m.deploy()
+		m.checkOrders()
+		m.Pass(20 * time.Second) // the leaders spread
+		m.follow(m.workstation, "Add a node 1")
+		m.follow(m.workstation, "Add a node 2")
+		added := m.install(13)
+		m.workstation.run(m.block(copyBlock, "10.0.0.10", added.host, "n0", "n3")...)
+		added.run("systemctl enable --now raftmq-broker")
+		m.Pass(5 * time.Second)
+		m.follow(m.workstation, "Add a node 3")
+		m.checkOrders()
+		if members := added.files("/var/lib/raftmq/n3/RaftNode*"); len(members) != 2 {
+			t.Errorf("n3 has the members %q, want two of the nine", members)
+		}
+	})
+}
+
 func withManual(t *testing.T, test func(*manual)) {
 	repository, err := filepath.Abs("../../..")
 	if err != nil {
@@ -101,48 +128,76 @@ func withManual(t *testing.T, test func(*manual)) {
 // manual is an operator who follows the pages.
 type manual struct {
 	*fleet
-	blocks      map[string]string
+	blocks      map[string]block
 	used        map[string]bool
 	workstation *shell
 	nodes       [3]*shell
 	orders      int // messages sent
 }
 
-var headingOrBlock = regexp.MustCompile("(?ms)^#+ ([^\n]+)$|^ *```\\w*\n(.*?)^ *```")
+// block is a block of commands, with its page.
+type block struct {
+	transcript.Block
+	page string
+}
 
-func readBlocks(t *testing.T) map[string]string {
-	blocks, count, heading := map[string]string{}, map[string]int{}, ""
-	for _, name := range []string{"deploy/README.md", "docs/recovery.md"} {
-		page, err := os.ReadFile("../../../" + name)
+func readBlocks(t *testing.T) map[string]block {
+	blocks, count := map[string]block{}, map[string]int{}
+	for _, page := range []string{"deploy/README.md", "docs/recovery.md", "docs/nodes.md"} {
+		text, err := os.ReadFile("../../../" + page)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, match := range headingOrBlock.FindAllStringSubmatch(string(page), -1) {
-			if match[1] != "" {
-				heading = match[1]
-				continue
+		for _, b := range transcript.Blocks(string(text)) {
+			if transcript.NeedsMachines(page, b.Heading) {
+				count[b.Heading]++
+				blocks[fmt.Sprint(b.Heading, " ", count[b.Heading])] = block{b, page}
 			}
-			count[heading]++
-			blocks[fmt.Sprint(heading, " ", count[heading])] = match[2]
 		}
 	}
 	return blocks
 }
 
-// block returns the lines of a block, after replacing pairs of old and new text, and the network.
+// block returns the command lines of a block, after replacing pairs of old and new text, and the network.
 func (m *manual) block(name string, replacements ...string) (lines []string) {
-	if m.blocks[name] == "" {
+	if m.blocks[name].Text == "" {
 		m.T.Fatalf("the pages have no block %q", name)
 	}
 	m.used[name] = true
-	text := strings.NewReplacer(append(replacements, "10.0.0.", production)...).Replace(m.blocks[name])
-	hasOutput := strings.HasPrefix(text, "$ ")
-	for line := range strings.Lines(text) {
-		if line, prompted := strings.CutPrefix(line, "$ "); prompted || !hasOutput {
-			lines = append(lines, strings.TrimSpace(line))
-		}
+	replacer := strings.NewReplacer(append(replacements, "10.0.0.", production)...)
+	for _, c := range m.blocks[name].Commands() {
+		lines = append(lines, replacer.Replace(c.Line))
 	}
 	return lines
+}
+
+// follow runs a transcript and returns its standard output. The page shows what the whole manual prints, so only
+// -whole-manual compares or records that.
+func (m *manual) follow(s *shell, name string) (all string) {
+	m.T.Helper()
+	b := m.blocks[name]
+	var outputs []string
+	for i, line := range m.block(name) {
+		all += s.run(line)
+		output := s.asOnThePage(s.screen.output())
+		outputs = append(outputs, output)
+		if err := b.Commands()[i].Compare(output); err != nil && *wholeManual && !*recordManual {
+			m.T.Errorf("%s: %v", b.page, err)
+		}
+	}
+	if *wholeManual && *recordManual {
+		m.Must(transcript.Record(filepath.Join(m.repository, b.page), b.Index, outputs))
+	}
+	return all
+}
+
+// paddedAddress matches an address in a table. That of the page is one character shorter.
+var paddedAddress = regexp.MustCompile(regexp.QuoteMeta(production) + `\S+  `)
+
+// asOnThePage replaces the test's addresses and directories with those that the pages use.
+func (s *shell) asOnThePage(output string) string {
+	output = paddedAddress.ReplaceAllString(output, "$0 ")
+	return strings.NewReplacer(s.root, "", "../../var/", "/var/", production, "10.0.0.").Replace(output)
 }
 
 func (m *manual) expect(text, want string, count int) {
@@ -218,7 +273,7 @@ func (m *manual) generateBalancer() {
 
 func (m *manual) deploy() {
 	m.workstation = m.install(250)
-	m.workstation.run(m.block("Write the files 1")...)
+	m.follow(m.workstation, "Write the files 1")
 	m.workstation.adaptFile(false)
 	m.workstation.run("raftmq config folders cluster.hcl")
 	for node := range m.nodes {
@@ -226,8 +281,8 @@ func (m *manual) deploy() {
 		m.start(node)
 	}
 	m.workstation.awaitRefusal("no cluster was found", "cluster status")
-	m.expect(m.workstation.run(m.block("Create the cluster 1")...), "created the cluster", 1)
-	m.workstation.run(m.block("Create a user for an application 1")...)
+	m.expect(m.follow(m.workstation, "Create the cluster 1"), "created the cluster", 1)
+	m.follow(m.workstation, "Create a user for an application 1")
 	m.orders++
 	m.workstation.awaitRefusal("NameServer", "topic list --timeout 1s -n "+production+"10:9876"+asShop) // in plain text
 }
@@ -245,13 +300,13 @@ func (m *manual) damageMember() {
 	}
 	n.run("systemctl start raftmq-broker")
 	n.awaitRefusal("quarantined", "cluster status -c cluster.hcl")
-	n.run(m.block("Repair a damaged member 1")...)
+	m.follow(n, "Repair a damaged member 1")
 	m.expect(strings.Join(n.files("/var/lib/raftmq/n1/set-aside/*"), " "), "RaftNode0", 1)
 }
 
 func (m *manual) loseMachine() {
 	m.nodes[1].destroy()
-	m.workstation.run(m.block("Replace a machine 1")...)
+	m.follow(m.workstation, "Replace a machine 1")
 	m.prepare(1, 13)
 	m.start(1)
 	for _, node := range []int{0, 2} {
@@ -280,7 +335,7 @@ func (m *manual) restoreFiles() {
 	m.workstation.run("mkdir -p /backups", "raftmq backup create /backups/ -c cluster.hcl")
 	m.loseCluster()
 	m.nodes[0].run("mkdir -p /restore", "scp root@"+m.workstation.host+":/backups/* /restore/")
-	m.nodes[0].run(m.block("Restore the cluster from backup files 1")...)
+	m.follow(m.nodes[0], "Restore the cluster from backup files 1")
 	m.start(0, 1, 2)
 }
 
@@ -288,7 +343,7 @@ func (m *manual) restoreBucket() {
 	m.Pass(logUpload)
 	m.loseCluster()
 	m.Pass(5 * time.Second) // their last writes arrive
-	m.nodes[0].run(m.block("Restore the cluster from the bucket 1")...)
+	m.follow(m.nodes[0], "Restore the cluster from the bucket 1")
 	m.start(0, 1, 2)
 }
 
@@ -303,14 +358,14 @@ func (m *manual) wipeGroup(name string) {
 func (m *manual) loseGroup() {
 	m.Pass(logUpload)
 	m.wipeGroup("RaftNode02")
-	m.nodes[0].run(m.block("Restore a broker group 1")...)
+	m.follow(m.nodes[0], "Restore a broker group 1")
 }
 
 func (m *manual) giveUpGroup() {
 	m.orders -= strings.Count(m.workstation.run("raftmq topic consume orders --from first --until-end --broker RaftNode02"), "hello")
 	m.wipeGroup("RaftNode02")
 	m.Pass(30 * time.Second)
-	m.nodes[0].run(m.block("Restore a broker group 2", "--force", "--force --yes")...)
+	m.nodes[0].run(m.block("Give up a broker group that has no backup 1", "--force", "--force --yes")...)
 }
 
 // The copy's file lacks two of the broker groups, and a further one is added after the deletion.
@@ -324,13 +379,14 @@ func (m *manual) deleteTopic() {
 	w.run("raftmq topic delete orders --yes", "raftmq cluster add-group after")
 	m.Pass(logUpload)
 
-	w.run(m.block("Restore a deleted topic 1")...)
+	m.follow(w, "Restore a deleted topic 1")
+	w.run("raftmq backup points -c cluster.hcl")
 	spare.run(m.block("Restore a deleted topic 2")...)
 	spare.adaptFile(true)
 	spare.awaitRefusal("the oldest is", "backup restore --from-bucket --read-only --at 1h -c cluster.hcl")
 	spare.awaitRefusal("in the past", "backup restore --from-bucket --read-only --at 2200-01-01 -c cluster.hcl")
 	spare.run(m.block("Restore a deleted topic 3", "TIME", at.Format(time.RFC3339))...)
-	w.run(m.block("Restore a deleted topic 4")...)
+	m.follow(w, "Restore a deleted topic 4")
 	spare.destroy()
 	m.expect(w.run("raftmq topic consume orders --group billing --from first --until-end"), "hello", m.orders-consumed)
 	w.run("raftmq tier status --strict")

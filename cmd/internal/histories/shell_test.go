@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"path/filepath"
@@ -32,6 +33,7 @@ type shell struct {
 	host, root string
 	machine    *simcluster.Node
 	stops      map[string]func() // of the running systemd units
+	screen     *job              // what the last line has printed, on both streams
 }
 
 func newFleet(c *simcluster.Cluster, repository string) *fleet {
@@ -42,7 +44,7 @@ func newFleet(c *simcluster.Cluster, repository string) *fleet {
 
 // install returns an empty machine. Any other with that address is destroyed.
 func (f *fleet) install(number int) *shell {
-	s := &shell{fleet: f, host: fmt.Sprint(production, number), root: vfs.LargeMemDir(f.T), stops: map[string]func(){}}
+	s := &shell{fleet: f, host: fmt.Sprint(production, number), root: vfs.LargeMemDir(f.T), stops: map[string]func(){}, screen: &job{}}
 	if old := f.shells[s.host]; old != nil {
 		old.destroy()
 	}
@@ -143,7 +145,9 @@ func (s *shell) raftmq(line string) (string, error) {
 	ctx, cancel := context.WithTimeout(s.Ctx, commandTimeMax)
 	defer cancel()
 	var stdout, stderr job
-	env := command.Environment{Stdout: &stdout, Stderr: &stderr, Environ: []string{"XDG_CONFIG_HOME=" + s.path("/root/.config")}}
+	env := command.Environment{
+		Stdout: io.MultiWriter(&stdout, s.screen), Stderr: io.MultiWriter(&stderr, s.screen), Environ: []string{"XDG_CONFIG_HOME=" + s.path("/root/.config")},
+	}
 	err := s.execute(ctx, s.Net.Host(s.host), env, strings.Join(s.expand(line), " "))
 	if err != nil {
 		err = fmt.Errorf("raftmq %s: %w\n%s%s", line, err, stdout.output(), stderr.output())
@@ -157,6 +161,7 @@ func (s *shell) run(lines ...string) (all string) {
 	s.T.Helper()
 	for _, line := range lines {
 		s.note("%s# %s", s.host, line)
+		s.screen = &job{}
 		line, file, redirected := strings.Cut(strings.TrimPrefix(line, "sudo -u raftmq "), " > ")
 		if out := s.program(line); redirected {
 			s.write(file, out)
@@ -182,6 +187,8 @@ func (s *shell) program(line string) (out string) {
 		return err
 	}
 	switch {
+	case strings.Contains(line, " | grep "):
+		return s.grep(line)
 	case is("raftmq") && strings.HasPrefix(rest, "cluster status"):
 		s.insist(attempt)
 	case is("raftmq"):
@@ -220,6 +227,22 @@ func (s *shell) program(line string) (out string) {
 		s.T.Fatalf("the test's shell cannot run %q", line)
 	}
 	return out
+}
+
+// grep runs "PROGRAM | grep WORD", which must find a line.
+func (s *shell) grep(pipe string) string {
+	program, word, _ := strings.Cut(pipe, " | grep ")
+	all := s.program(program)
+	s.screen = &job{}
+	for line := range strings.Lines(all) {
+		if strings.Contains(line, word) {
+			fmt.Fprint(s.screen, line)
+		}
+	}
+	if s.screen.output() == "" {
+		s.T.Fatalf("%s finds nothing in:\n%s", pipe, all)
+	}
+	return s.screen.output()
 }
 
 // reload uses the admin port, because all machines share one process, which SIGHUP would reach.

@@ -1,0 +1,39 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/raftmq/raftmq/test/transcript"
+)
+
+// TestEveryTranscriptIsRun keeps output that nobody has recorded out of the manual. cmd/internal/histories does the
+// same for the sections that need several machines.
+func TestEveryTranscriptIsRun(t *testing.T) {
+	t.Chdir("../..")
+	found := 0
+	for _, pattern := range []string{"*.md", "*/*.md", "docs/*/*.md"} {
+		names, _ := filepath.Glob(pattern) // the patterns are valid
+		for _, name := range names {
+			text, err := os.ReadFile(name)
+			if err != nil {
+				t.Fatal(err)
+			}
+			name = filepath.ToSlash(name)
+			isOurs := func(b transcript.Block) bool { return runsHere(name, b) }
+			if strings.HasSuffix(name, ".zh-CN.md") || !slices.ContainsFunc(transcript.Blocks(string(text)), isOurs) {
+				continue
+			}
+			found++
+			if _, listed := pages[name]; !listed {
+				t.Errorf("%s has a transcript: add it to pages", name)
+			}
+		}
+	}
+	if found != len(pages) {
+		t.Errorf("%d pages have a transcript, but %d are listed", found, len(pages))
+	}
+}
