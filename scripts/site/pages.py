@@ -18,6 +18,8 @@ INLINE_CODE = re.compile(r"`[^`\n]+`")
 CODE_OR_LINK = re.compile(f"(?s:```.*?```)|{INLINE_CODE.pattern}|{LINK.pattern}")
 TABLE_ROW = re.compile(r"(?m)^\|.*$")
 NUMBERED_ITEM = re.compile(r"\d\. ")
+PLAIN_CODE = re.compile(r"(?<=<code>)[^<]+(?=</code>)")
+FLAG = re.compile(r"(?<!\S)--?\w[\w-]*")
 
 
 def sources():
@@ -82,6 +84,11 @@ def on_page_markdown(markdown, page, config, files):
 
     page.meta["title"] = title_of(page.file.src_uri)
     return indent_list_items(unescape_pipes(CODE_OR_LINK.sub(link_to_source, markdown)))
+
+
+def on_page_content(html, page, config, files):
+    """Marks the flags in inline code, so that no line breaks within one."""
+    return PLAIN_CODE.sub(lambda code: FLAG.sub(r'<span class="flag">\g<0></span>', code[0]), html)
 
 
 def unescape_pipes(markdown):
