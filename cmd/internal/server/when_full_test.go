@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/internal/vfs"
 )
 
 func TestOnlyNewDataKeepsUnreadMessagesByDefault(t *testing.T) {
@@ -39,5 +40,16 @@ func TestOnlyNewDataKeepsUnreadMessagesByDefault(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestANewDataDirectoryOutlastsAPowerCut(t *testing.T) {
+	const dir = "/home/raftmq-data/n0"
+	disk := vfs.NewMem()
+	if err := makeDurableDir(disk, dir); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := disk.CrashClone(nil).Stat(dir); err != nil {
+		t.Error(err)
 	}
 }
