@@ -3,6 +3,7 @@ package commitlog
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/vfs"
@@ -338,12 +339,12 @@ func (l *Log) startSync() {
 
 // publish makes the written records readable.
 func (l *Log) publish() {
-	w := &l.w
+	w, now := &l.w, time.Now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	seg := l.w.active
 	for i, o := range w.offsets {
-		l.cache.add(w.entries[i], seg.first.position+offset.Physical(o))
+		l.cache.add(w.entries[i], seg.first.position+offset.Physical(o), now)
 	}
 	seg.offsets = append(seg.offsets, w.offsets...)
 	seg.size = int64(w.end.position - seg.first.position)

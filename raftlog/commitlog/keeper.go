@@ -21,7 +21,8 @@ const (
 )
 
 // keeper does in the background what must not be on the write path: it preallocates the next segment, moves the
-// durable mark, writes index files and removes what a reset has set aside. It sleeps while nothing is appended.
+// durable mark, writes index files, ages the tail cache and removes what a reset has set aside. It sleeps while nothing
+// is appended.
 type keeper struct {
 	wake wait.Bell // the state itself says what is to do
 	// awake: the keeper will look again by itself, after markInterval at the latest.
@@ -85,7 +86,14 @@ func (l *Log) tend() (again bool, err error) {
 	l.housekeeping.Lock()
 	l.noteRecords(l.opts.SegmentBytes / noteParts)
 	l.housekeeping.Unlock()
-	return !filled || !removed || l.unmarked(), nil
+	expiring := l.expireCache()
+	return !filled || !removed || expiring || l.unmarked(), nil
+}
+
+func (l *Log) expireCache() (more bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.cache.expire(time.Now())
 }
 
 // unmarked reports whether the durable mark is behind the end.
