@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sort"
+	"unique"
 
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
@@ -49,6 +50,11 @@ type CatalogKey struct {
 	Name  string
 }
 
+// catalogSection is what thousands of keys have in common.
+type catalogSection struct{ kind, scope string }
+
+func (k CatalogKey) section() catalogSection { return catalogSection{k.Kind, k.Scope} }
+
 // CatalogRecord is one record of the cluster catalog. Those that State returns must not be changed.
 type CatalogRecord struct {
 	CatalogKey
@@ -70,7 +76,7 @@ type CatalogPosition struct {
 type recordTable struct {
 	number     uint8
 	position   CatalogPosition
-	byKind     map[string]map[CatalogKey]*CatalogRecord
+	byName     map[catalogSection]map[string]*CatalogRecord
 	count      int
 	tombstones int
 	// history has the catalog's records in the order of their revisions, including some that were replaced since. Its
@@ -88,7 +94,7 @@ func registerRecordTable(number uint8, name string) func(*machine) *recordTable 
 		tableSpec{table: number, name: name, key: "nothing; or string kind, string scope, string name",
 			value: "catalog position; of a record u64 revision, u64 created, u32 length, value"},
 		func() *recordTable {
-			return &recordTable{number: number, byKind: map[string]map[CatalogKey]*CatalogRecord{}}
+			return &recordTable{number: number, byName: map[catalogSection]map[string]*CatalogRecord{}}
 		})
 }
 
@@ -122,7 +128,17 @@ func appendCatalogValue(dst []byte, rec *CatalogRecord) []byte {
 }
 
 func (r *reader) catalogValue(k CatalogKey) *CatalogRecord {
-	return &CatalogRecord{CatalogKey: k, Revision: r.uint64(), Created: r.uint64(), Value: string(r.bytes(int(r.uint32())))}
+	rec := &sharedRecord{CatalogRecord: CatalogRecord{CatalogKey: k, Revision: r.uint64(), Created: r.uint64()}}
+	rec.value = unique.Make(string(r.bytes(int(r.uint32()))))
+	rec.Value = rec.value.Value()
+	return &rec.CatalogRecord
+}
+
+// sharedRecord is a record whose value is in memory once, however many members of this process hold the catalog or a
+// copy. A pointer to the CatalogRecord keeps the handle alive too.
+type sharedRecord struct {
+	CatalogRecord
+	value unique.Handle[string]
 }
 
 func appendCatalogCommand(dst []byte, kind Kind, span uint16, p CatalogPosition, records []*CatalogRecord) []byte {
@@ -241,7 +257,7 @@ func (t *recordTable) apply(m *machine, payload []byte, r *raftlog.Result, chang
 
 // get returns nil for a key without a record or with a tombstone.
 func (t *recordTable) get(k CatalogKey) *CatalogRecord {
-	if rec := t.byKind[k.Kind][k]; rec != nil && rec.Value != "" {
+	if rec := t.byName[k.section()][k.Name]; rec != nil && rec.Value != "" {
 		return rec
 	}
 	return nil
@@ -250,18 +266,18 @@ func (t *recordTable) get(k CatalogKey) *CatalogRecord {
 // set and unset change the table in memory only. put and remove change the next checkpoint too.
 func (t *recordTable) set(rec *CatalogRecord) {
 	t.unset(rec.CatalogKey)
-	if t.byKind[rec.Kind] == nil {
-		t.byKind[rec.Kind] = map[CatalogKey]*CatalogRecord{}
+	if t.byName[rec.section()] == nil {
+		t.byName[rec.section()] = map[string]*CatalogRecord{}
 	}
-	t.byKind[rec.Kind][rec.CatalogKey] = rec
+	t.byName[rec.section()][rec.Name] = rec
 	if t.count++; rec.Value == "" {
 		t.tombstones++
 	}
 }
 
 func (t *recordTable) unset(k CatalogKey) {
-	if old := t.byKind[k.Kind][k]; old != nil {
-		delete(t.byKind[k.Kind], k)
+	if old := t.byName[k.section()][k.Name]; old != nil {
+		delete(t.byName[k.section()], k.Name)
 		if t.count--; old.Value == "" {
 			t.tombstones--
 		}
@@ -289,7 +305,7 @@ func (t *recordTable) removeIf(m *machine, match func(*CatalogRecord) bool) {
 // all returns the records and tombstones in no order.
 func (t *recordTable) all() []*CatalogRecord {
 	all := make([]*CatalogRecord, 0, t.count)
-	for _, records := range t.byKind {
+	for _, records := range t.byName {
 		all = slices.AppendSeq(all, maps.Values(records))
 	}
 	return all
@@ -354,8 +370,12 @@ func (c CatalogTable) Records(kind string) (records []*CatalogRecord) {
 	c.read(func(t *recordTable) {
 		if kind == "" {
 			records = t.all()
-		} else {
-			records = slices.Collect(maps.Values(t.byKind[kind]))
+			return
+		}
+		for section, named := range t.byName {
+			if section.kind == kind {
+				records = slices.AppendSeq(slices.Grow(records, len(named)), maps.Values(named))
+			}
 		}
 	})
 	return slices.DeleteFunc(records, func(rec *CatalogRecord) bool { return rec.Value == "" })

@@ -3,6 +3,7 @@ package state
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -203,7 +204,7 @@ func (s *State) nextFrozen(due, room bool) (*frozen, error) {
 		return nil, nil
 	}
 	f := s.apply.frozen[0]
-	s.apply.frozen = s.apply.frozen[1:]
+	s.apply.frozen = slices.Delete(s.apply.frozen, 0, 1) // reslicing would keep its records in memory
 	s.apply.committing = true
 	s.apply.idle.Broadcast()
 	return f, nil

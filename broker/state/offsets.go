@@ -53,12 +53,14 @@ func (t offsetTable) find(group, topic []byte, queue int32) *consumerOffset {
 }
 
 func (t offsetTable) set(group, topic string, queue int32, o offset.Queue, generation uint32) *consumerOffset {
+	key := offsetKey(group, topic, queue)
+	group, topic = key[2:][:len(group)], key[2+len(group)+2:][:len(topic)] // the names then take no memory of their own
 	of := t[group]
 	if of == nil {
 		of = map[topicQueue]*consumerOffset{}
 		t[group] = of
 	}
-	c := &consumerOffset{offset: o, generation: generation, key: offsetKey(group, topic, queue)}
+	c := &consumerOffset{offset: o, generation: generation, key: key}
 	of[topicQueue{topic, queue}] = c
 	return c
 }
