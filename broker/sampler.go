@@ -1,6 +1,8 @@
 package broker
 
 import (
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/backlog"
@@ -59,48 +61,114 @@ type TopicProgress struct {
 type Sampler struct {
 	broker      *Broker
 	lags        map[stats.GroupTopic]stats.Lag
-	deadLetters map[uint32]newestMessage // by topic id
+	deadLetters map[string]newestMessage // by consumer group
+	last        Sample
+	progress    []TopicProgress // a buffer for that of one consumer group
 }
 
 type newestMessage struct {
+	topic  uint32
 	stored int64 // the topic's counter when at was read
 	at     time.Time
 }
 
 // NewSampler returns a Sampler for a member, which need not be running yet.
-func NewSampler(b *Broker) *Sampler { return &Sampler{broker: b} }
+func NewSampler(b *Broker) *Sampler {
+	return &Sampler{broker: b, last: Sample{Topics: []TopicSample{}, Consumers: []ConsumerSample{}}}
+}
 
-// Sample reads the counters. They are empty until the member has recovered. It may wait for the disk.
+// Sample reads the counters. They are empty until the member has recovered. It may wait for the disk. Successive
+// samples share the memory of what has not changed, so copy a list before modifying it.
 func (s *Sampler) Sample() Sample {
 	m := s.broker.member.Load()
 	if m == nil {
 		return Sample{}
 	}
 	survey := m.backlog.Survey()
-	sample := Sample{Topics: make([]TopicSample, 0, len(survey.Topics)), Consumers: make([]ConsumerSample, len(survey.Groups))}
-	deadLetters := make(map[uint32]newestMessage, len(s.deadLetters))
-	for _, t := range survey.Topics {
-		switch {
-		case message.IsDLQTopic(t.Name):
-			deadLetters[t.ID] = s.newestDeadLetter(m.State, t)
-		case !IsSystemTopic(t.Name, m.options.Cluster, m.options.Name):
-			sample.Topics = append(sample.Topics, TopicSample{Name: t.Name, ID: t.ID, Queues: t.Queues(), Stored: t.Stored})
+	s.last.Topics = s.sampleTopics(m, survey.Topics)
+	s.last.Consumers = s.sampleConsumers(m, survey.Groups)
+	return s.last
+}
+
+// sampleTopics also notes the newest dead letters.
+func (s *Sampler) sampleTopics(m *member, all []backlog.TopicSurvey) []TopicSample {
+	topics := revision[TopicSample]{last: s.last.Topics, lengthMax: len(all)}
+	deadLetters := make(map[string]newestMessage, len(s.deadLetters))
+	for _, t := range all {
+		if group, isDLQ := strings.CutPrefix(t.Name, message.DLQPrefix); isDLQ {
+			deadLetters[group] = newestDeadLetter(m.State, t, s.deadLetters[group])
+		} else if !IsSystemTopic(t.Name, m.options.Cluster, m.options.Name) {
+			topic := TopicSample{Name: t.Name, ID: t.ID, Queues: t.Queues(), Stored: t.Stored}
+			topics.add(topic, topic == topics.former())
 		}
 	}
-	lags := make(map[stats.GroupTopic]stats.Lag, len(s.lags))
-	for n, g := range survey.Groups {
-		c := &sample.Consumers[n]
-		c.Name = g.Name
-		s.addProgress(c, m, g, lags)
+	s.deadLetters = deadLetters
+	return topics.list()
+}
+
+func (s *Sampler) sampleConsumers(m *member, all []backlog.GroupSurvey) []ConsumerSample {
+	consumers := revision[ConsumerSample]{last: s.last.Consumers, lengthMax: len(all)}
+	lags, maySkip := make(map[stats.GroupTopic]stats.Lag, len(s.lags)), map[string]bool{}
+	for _, group := range m.State.GroupsWithInstanceRows() {
+		maySkip[group] = true
+	}
+	for _, g := range all {
+		c, former := ConsumerSample{Name: g.Name, LastDeadLetter: s.deadLetters[g.Name].at}, consumers.former()
+		s.progress = s.progress[:0]
+		s.addProgress(&c, m, g, lags)
+		if c.Topics = former.Topics; !slices.Equal(c.Topics, s.progress) {
+			c.Topics = append([]TopicProgress(nil), s.progress...)
+		}
 		c.Clients, c.Broadcasts = m.clients.Consumers.Count(g.Name)
-		c.Skips = clients.RecentSkips(m.State, g.Name, m.wallClock.Now())
 		c.Contradicts = c.Clients > 1 && len(m.clients.Consumers.Contradictions(g.Name)) > 0
-		if t := m.State.Topic(message.DLQTopic(g.Name)); t != nil {
-			c.LastDeadLetter = deadLetters[t.ID].at
+		if maySkip[g.Name] {
+			c.Skips = clients.RecentSkips(m.State, g.Name, m.wallClock.Now())
 		}
+		consumers.add(c, c.repeats(&former))
 	}
-	s.lags, s.deadLetters = lags, deadLetters
-	return sample
+	s.lags = lags
+	return consumers.list()
+}
+
+// repeats reports whether c is equal to an earlier sample, and has no skips.
+func (c *ConsumerSample) repeats(o *ConsumerSample) bool {
+	sameClients := c.Clients == o.Clients && c.Broadcasts == o.Broadcasts && c.Contradicts == o.Contradicts
+	sameFailures := c.Retries == o.Retries && c.OldestRetry.Equal(o.OldestRetry) && c.LastDeadLetter.Equal(o.LastDeadLetter)
+	sameProgress := c.Backlog == o.Backlog && slices.Equal(c.Topics, o.Topics)
+	noSkips := len(c.Skips) == 0 && len(o.Skips) == 0
+	return c.Name == o.Name && sameClients && sameFailures && sameProgress && noSkips
+}
+
+// revision builds the next version of a list. It allocates nothing while the elements are those of the last version.
+type revision[T any] struct {
+	last      []T
+	lengthMax int
+	length    int
+	changed   []T // nil until an element differs
+}
+
+// former returns the element that the last version has in the place of the next one, or the zero value.
+func (r *revision[T]) former() (element T) {
+	if r.length < len(r.last) {
+		element = r.last[r.length]
+	}
+	return element
+}
+
+func (r *revision[T]) add(element T, equalsFormer bool) {
+	if r.changed == nil && (!equalsFormer || r.length == len(r.last)) {
+		r.changed = append(make([]T, 0, r.lengthMax), r.last[:r.length]...)
+	}
+	if r.length++; r.changed != nil {
+		r.changed = append(r.changed, element)
+	}
+}
+
+func (r *revision[T]) list() []T {
+	if r.changed != nil {
+		return r.changed
+	}
+	return slices.Clip(r.last[:r.length])
 }
 
 // IsSystemTopic reports whether a topic is one that the members of a broker group create for themselves, which includes
@@ -113,8 +181,8 @@ func IsSystemTopic(topic, cluster, brokerGroup string) bool {
 	return message.IsSystemTopic(topic) || message.IsRetryTopic(topic) || message.IsDLQTopic(topic)
 }
 
-// addProgress fills in the retries of a consumer group and its progress in each topic that it consumes, and adds the
-// measurements to lags.
+// addProgress fills in the retries of a consumer group, appends its progress in each topic that it consumes to
+// s.progress, and adds the measurements to lags.
 func (s *Sampler) addProgress(c *ConsumerSample, m *member, g backlog.GroupSurvey, lags map[stats.GroupTopic]stats.Lag) {
 	for reading := range m.backlog.Readings(g) {
 		t := reading.Topic
@@ -137,13 +205,13 @@ func (s *Sampler) addProgress(c *ConsumerSample, m *member, g backlog.GroupSurve
 		default:
 			p.Position, p.Resets = p.Position+reading.Position, reading.Resets
 		}
-		c.Topics = append(c.Topics, p)
+		s.progress = append(s.progress, p)
 	}
 }
 
-func (s *Sampler) newestDeadLetter(st *state.State, t backlog.TopicSurvey) newestMessage {
-	newest := newestMessage{stored: t.Stored}
-	if known := s.deadLetters[t.ID]; known.stored == newest.stored {
+func newestDeadLetter(st *state.State, t backlog.TopicSurvey, known newestMessage) newestMessage {
+	newest := newestMessage{topic: t.ID, stored: t.Stored}
+	if known.topic == newest.topic && known.stored == newest.stored {
 		return known
 	}
 	for queue := range t.Queues() {

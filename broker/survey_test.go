@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -13,6 +14,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
+	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -26,7 +28,7 @@ func TestTheSurveyMissesNoChange(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		drained := 0
+		drained, sampler := 0, NewSampler(g.members[0].broker)
 		for step := range 1500 {
 			group, topic, queue := fmt.Sprint("g", random.IntN(3)), fmt.Sprint("T", random.IntN(3)), random.IntN(2)
 			at := state.OffsetCommit{Group: group, Topic: topic, Queue: int32(queue)}
@@ -73,6 +75,9 @@ func TestTheSurveyMissesNoChange(t *testing.T) {
 				}
 			}
 			synctest.Wait()
+			if got, want := sampler.Sample(), NewSampler(g.members[0].broker).Sample(); fmt.Sprint(got) != fmt.Sprint(want) {
+				t.Errorf("the sample is %+v, want %+v", got, want)
+			}
 			if drained += checkSurvey(t, m); t.Failed() {
 				t.Fatalf("after step %d", step)
 			}
@@ -81,6 +86,56 @@ func TestTheSurveyMissesNoChange(t *testing.T) {
 			t.Errorf("only %d readings were drained", drained)
 		}
 	})
+}
+
+func TestSamplingIdleTopicsAllocatesNothingForThem(t *testing.T) {
+	one(t, nil, func(t *testing.T, g *testGroup) {
+		const count = 200
+		m, sampler := g.members[0].broker.member.Load(), NewSampler(g.members[0].broker)
+		var commands []byte
+		for i := range count {
+			name := fmt.Sprint("idle", i)
+			commands = state.AppendPutTopic(commands, state.Topic{Name: name, ReadQueues: 1, WriteQueues: 1, Perm: 6}, false)
+			commands = state.AppendPutGroup(commands, state.DefaultGroup(name), false)
+			commands = state.AppendCommitOffsets(commands, []state.OffsetCommit{{Group: name, Topic: name}})
+		}
+		if _, err := rpc.ProposeAndWait(t.Context(), m.node.Propose, commands, 3*count); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		first := sampler.Sample()
+		allocations := testing.AllocsPerRun(20, func() {
+			sampler.Sample()
+			m.backlog.Holders()
+		})
+		last := sampler.Sample()
+		if len(last.Consumers) < count || &first.Topics[0] != &last.Topics[0] || &first.Consumers[0] != &last.Consumers[0] || allocations > count/4 {
+			t.Errorf("%v allocations for %d consumer groups, or the lists are not shared", allocations, len(last.Consumers))
+		}
+	})
+}
+
+func TestASampleIsRepeatedOnlyIfEveryFieldIs(t *testing.T) {
+	for field := range reflect.TypeFor[ConsumerSample]().Fields() {
+		var changed ConsumerSample
+		switch v := reflect.ValueOf(&changed).Elem().FieldByIndex(field.Index); v.Interface().(type) {
+		case string:
+			v.SetString("x")
+		case bool:
+			v.SetBool(true)
+		case int, int64:
+			v.SetInt(1)
+		case time.Time:
+			v.Set(reflect.ValueOf(time.Unix(1, 0)))
+		case offset.Backlog:
+			v.Field(0).SetInt(1)
+		default:
+			v.Set(reflect.MakeSlice(field.Type, 1, 1))
+		}
+		if changed.repeats(&ConsumerSample{}) || new(ConsumerSample).repeats(&changed) {
+			t.Errorf("a change of %s is missed", field.Name)
+		}
+	}
 }
 
 func queueOfCommit(m *member, c state.OffsetCommit) (k consumequeue.Key) {

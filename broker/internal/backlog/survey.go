@@ -21,6 +21,9 @@ type Survey struct {
 	Topics []TopicSurvey // sorted by name
 	Groups []GroupSurvey // sorted by name
 	mark   state.Mark
+
+	openOnce sync.Once
+	open     openTopics // while no broadcasting consumer is connected
 }
 
 // TopicSurvey is a topic with the number of messages that were ever stored in it.
@@ -46,6 +49,7 @@ type Reading struct {
 
 	name       string // of the topic
 	isOwnRetry bool
+	isObsolete bool // by its subscription record alone
 	showsLag   bool // the topic is one of View.Topics, or the retry topic
 }
 
@@ -126,7 +130,7 @@ func (v *View) readingsOf(group string) []Reading {
 
 func (v *View) reading(group string, t *state.Topic) Reading {
 	rec, _ := v.state.Subscription(group, t.Name)
-	r := Reading{Topic: t, Drained: rec.Status != subscription.Deleted && !IsLiteGroupOf(v.state, group, t.Name)}
+	r := Reading{Topic: t, isObsolete: rec.Obsolete(), Drained: rec.Status != subscription.Deleted && !IsLiteGroupOf(v.state, group, t.Name)}
 	for queue := range t.Queues() {
 		k := keyOf(t, queue)
 		at, generation, stored := v.state.ConsumerOffset(group, t.Name, queue)
@@ -155,8 +159,10 @@ func (v *View) Readings(g GroupSurvey) iter.Seq[Reading] {
 			}
 			return
 		}
+		isConnected := v.consumers.Has(g.Name)
 		for _, r := range g.readings {
-			if r.Topic == nil || !r.showsLag || (!r.isOwnRetry && v.HasLeft(g.Name, r.name)) {
+			mayHaveLeft := !r.isOwnRetry && (r.isObsolete || isConnected)
+			if r.Topic == nil || !r.showsLag || (mayHaveLeft && v.HasLeft(g.Name, r.name)) {
 				continue
 			}
 			for queue := int32(0); r.isOwnRetry && r.Drained && queue < r.Topic.Queues(); queue++ {
@@ -180,10 +186,16 @@ func (s *Survey) hasDrained(group, topic string) bool {
 	return found && readings[i].Drained
 }
 
-// surveyedUnread is unreadQueues for reports. It skips the topics that have no messages, and those that all their
-// readers have drained.
-func (v *View) surveyedUnread(yield func(*state.Topic, []span) bool) {
-	s, broadcasting := v.Survey(), v.broadcasters()
+// openTopics are the topics that may have unread messages, with their readers.
+type openTopics struct {
+	topics []*state.Topic
+	isOpen map[string]bool
+	groups []*state.Group // that read one of them
+}
+
+// findOpen leaves out the topics that have no messages, and those that all their readers have drained. Apart from
+// broadcasting, only an applied entry changes the result, and that leads to a new survey.
+func (v *View) findOpen(s *Survey, broadcasting map[string]string) openTopics {
 	drained := make(map[string]bool, len(s.Topics))
 	for _, g := range s.Groups {
 		for _, r := range g.readings {
@@ -197,22 +209,32 @@ func (v *View) surveyedUnread(yield func(*state.Topic, []span) bool) {
 			drained[topic] = false
 		}
 	}
-	var open []*state.Topic
-	isOpen := map[string]bool{}
+	open := openTopics{isOpen: map[string]bool{}}
 	for _, t := range s.Topics {
 		if t.Stored > 0 && (!drained[t.Name] || broadcasting[t.Name] != "" || v.state.Light().Count(t.ID) > 0) {
-			open, isOpen[t.Name] = append(open, t.Topic), true
+			open.topics, open.isOpen[t.Name] = append(open.topics, t.Topic), true
 		}
 	}
-	if len(open) == 0 {
-		return
-	}
-	var groups []*state.Group
 	for _, g := range s.Groups {
-		if slices.ContainsFunc(g.readings, func(r Reading) bool { return isOpen[r.name] }) {
-			groups = append(groups, g.Group)
+		if slices.ContainsFunc(g.readings, func(r Reading) bool { return open.isOpen[r.name] }) {
+			open.groups = append(open.groups, g.Group)
 		}
 	}
-	subscribers := v.subscribersAmong(groups, func(topic string) bool { return isOpen[topic] })
-	v.unreadIn(open, readersOf(subscribers, broadcasting), yield)
+	return open
+}
+
+// surveyedUnread is unreadQueues for reports. It looks only at the open topics.
+func (v *View) surveyedUnread(yield func(*state.Topic, []span) bool) {
+	s, broadcasting := v.Survey(), v.broadcasters()
+	var open openTopics
+	if len(broadcasting) > 0 {
+		open = v.findOpen(s, broadcasting)
+	} else {
+		s.openOnce.Do(func() { s.open = v.findOpen(s, nil) })
+		open = s.open
+	}
+	if len(open.topics) > 0 {
+		subscribers := v.subscribersAmong(open.groups, func(topic string) bool { return open.isOpen[topic] })
+		v.unreadIn(open.topics, readersOf(subscribers, broadcasting), yield)
+	}
 }

@@ -31,6 +31,7 @@ const (
 
 // Consumers is what a View needs to know of the connected consumers; see clients.Consumers.
 type Consumers interface {
+	Has(group string) bool
 	Subscriptions() []protocol.ConsumerData
 	Subscription(group, topic string) clients.GroupSubscription
 	Usage(group string) (clients.Usage, bool)

@@ -76,3 +76,10 @@ func (c Consumers) Count(group string) (count int, broadcasts bool) {
 	}
 	return len(g.clients), g.broadcasts()
 }
+
+// Has reports whether anything is known of the clients of a consumer group.
+func (c Consumers) Has(group string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.consumers[group] != nil
+}

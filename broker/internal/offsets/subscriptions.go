@@ -89,6 +89,11 @@ type sweeps struct {
 	predecessor int64                       // earlier leaders wrote no later time
 	unwanted    map[unwantedTopic]time.Time // since when
 	absent      map[boundInstance]time.Time // since when
+
+	// What the last addEnded saw.
+	mark         state.Mark
+	groupVersion state.DataVersion
+	active       map[string]bool // the consumer groups with an active subscription
 }
 
 // unwantedTopic is a subscription whose offsets none of the connected consumers uses.
@@ -97,7 +102,8 @@ type unwantedTopic struct {
 	lastUsed     int64
 }
 
-// addEnded adds the notes for the subscriptions and filters whose consumers have left.
+// addEnded adds the notes for the subscriptions and filters whose consumers have left. It skips the consumer groups
+// that still have neither clients nor an active subscription.
 func (t *sweeps) addEnded(to *commands) {
 	unwanted := map[unwantedTopic]time.Time{}
 	hasLasted := func(rec subscription.Record) bool {
@@ -105,8 +111,12 @@ func (t *sweeps) addEnded(to *commands) {
 		unwanted[k] = cmp.Or(t.unwanted[k], time.Now())
 		return time.Since(unwanted[k]) >= abandonAfter
 	}
-	groups, _ := t.State.Groups()
+	changes, active := t.State.ChangesSince(t.mark), map[string]bool{}
+	groups, version := t.State.Groups()
 	for _, g := range groups {
+		if isUnchanged := version == t.groupVersion && !changes.Group(g.Name); isUnchanged && !t.active[g.Name] && !t.consumers.Has(g.Name) {
+			continue
+		}
 		var records []subscription.Record // read first: the consumers that they describe are then in usage, or gone
 		for _, topic := range t.State.KnownTopics(g.Name) {
 			if rec, _ := t.State.Subscription(g.Name, topic); !message.IsRetryTopic(topic) {
@@ -115,6 +125,9 @@ func (t *sweeps) addEnded(to *commands) {
 		}
 		usage, complete := t.consumers.Usage(g.Name)
 		for _, rec := range records {
+			if rec.Status == subscription.Active {
+				active[g.Name] = true
+			}
 			live, isLive := usage[rec.Topic]
 			note := subscription.Record{Group: g.Name, Topic: rec.Topic, LastUsed: rec.LastUsed}
 			switch {
@@ -138,7 +151,7 @@ func (t *sweeps) addEnded(to *commands) {
 			}
 		}
 	}
-	t.unwanted = unwanted
+	t.unwanted, t.mark, t.groupVersion, t.active = unwanted, changes.Until, version, active
 }
 
 // hasShrunk reports whether the last consumer with one of the filters of rec is gone.

@@ -1,6 +1,7 @@
 package stats
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -48,15 +49,59 @@ var (
 // SampleInterval is how often counters are sampled. Consumer lag is measured at most as often.
 const SampleInterval = 10 * time.Second
 
-// history holds the samples of one count for each window, oldest first.
+// history holds the samples of one count for each window.
 type history struct {
 	mu      sync.Mutex
-	samples [len(windows)][]countSample
+	samples [len(windows)]samples
 }
 
-type countSample struct {
-	at    int64 // Unix milliseconds
-	count count
+// samples are those of one window, oldest first. Equal ones are stored once, so a count that does not change takes the
+// memory of one sample.
+type samples []sampleRun
+
+// sampleRun stands for evenly spaced samples of the same count.
+type sampleRun struct {
+	count  count
+	at     int64 // of the first, in Unix milliseconds
+	millis int32 // from the first to the last
+	length int32
+}
+
+func (s samples) lastAt() int64 { return s[len(s)-1].at + int64(s[len(s)-1].millis) }
+
+// with adds the newest sample, and drops the oldest if there are more than the window has.
+func (s samples) with(w window, at int64, c count) samples {
+	length := 0
+	for _, r := range s {
+		length += int(r.length)
+	}
+	if length == w.samples {
+		s = s.withoutOldest()
+	}
+	last := len(s) - 1
+	if last < 0 || s[last].count != c || !w.isOneStep(at-s.lastAt()) {
+		return append(s, sampleRun{count: c, at: at, length: 1})
+	}
+	s[last].millis, s[last].length = int32(at-s[last].at), s[last].length+1
+	if last == 0 && cap(s) > 1 {
+		return samples{s[0]}
+	}
+	return s
+}
+
+func (s samples) withoutOldest() samples {
+	r := &s[0]
+	if r.length--; r.length == 0 {
+		return slices.Delete(s, 0, 1)
+	}
+	step := r.millis / r.length
+	r.at, r.millis = r.at+int64(step), r.millis-step
+	return s
+}
+
+// isOneStep reports whether two samples are the window's step apart, as nearly as sampling achieves that.
+func (w window) isOneStep(millis int64) bool {
+	return (time.Duration(millis)*time.Millisecond - w.step).Abs() <= SampleInterval/2
 }
 
 // record adds c as a sample to each window whose step has passed. It is called every SampleInterval.
@@ -64,18 +109,16 @@ func (h *history) record(now time.Time, c count) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for i, w := range windows {
-		k := h.samples[i]
-		switch n := len(k); {
-		case n == 0:
-			k = append(k, countSample{at: now.Add(-SampleInterval).UnixMilli()}) // one interval ago the count was 0, or the counter did not exist
-		case now.UnixMilli() < k[n-1].at: // the clock was set back, so the earlier samples are useless
-			k = k[:0]
-		case now.Add(SampleInterval/2).UnixMilli()-k[n-1].at < w.step.Milliseconds():
+		s := h.samples[i]
+		switch {
+		case len(s) == 0:
+			s = s.with(w, now.Add(-SampleInterval).UnixMilli(), count{}) // one interval ago the count was 0, or the counter did not exist
+		case now.UnixMilli() < s.lastAt(): // the clock was set back, so the earlier samples are useless
+			s = s[:0]
+		case now.Add(SampleInterval/2).UnixMilli()-s.lastAt() < w.step.Milliseconds():
 			continue
-		case n == w.samples:
-			k = k[:copy(k, k[1:])]
 		}
-		h.samples[i] = append(k, countSample{now.UnixMilli(), c})
+		h.samples[i] = s.with(w, now.UnixMilli(), c)
 	}
 }
 

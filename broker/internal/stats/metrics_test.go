@@ -31,7 +31,7 @@ func TestHistoryAgreesWithAllMoments(t *testing.T) {
 	begin := time.UnixMilli(1_700_000_000_000)
 	counts, c := []count{{}}, count{}
 	for tick := 1; tick < 3*24*360; tick++ {
-		if random.IntN(100) > 0 {
+		if isQuiet := tick%7000 > 4000; !isQuiet && random.IntN(100) > 0 {
 			c.messages += random.Int64N(50)
 		}
 		now := begin.Add(time.Duration(tick)*SampleInterval + time.Duration(random.IntN(100))*time.Millisecond)
@@ -46,6 +46,22 @@ func TestHistoryAgreesWithAllMoments(t *testing.T) {
 			if whole := time.Duration(s.samples) * s.step; tick > int(whole/SampleInterval) && (seconds > whole.Seconds()+1 || seconds < (whole-s.step).Seconds()-1) {
 				t.Fatalf("tick %d: a span of %v looks %v s back", tick, whole, seconds)
 			}
+		}
+	}
+}
+
+func TestAnUnchangedCountTakesOneSample(t *testing.T) {
+	var h history
+	now, c := noon, count{}
+	for tick := range 51 * 360 {
+		if now = now.Add(SampleInterval); tick < 25*360 {
+			c.messages++
+		}
+		h.record(now, c)
+	}
+	for i, s := range h.samples {
+		if cap(s) != 1 {
+			t.Errorf("%+v: room for %d samples after an idle day", windows[i], cap(s))
 		}
 	}
 }
