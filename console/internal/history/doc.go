@@ -10,8 +10,9 @@
 //
 // Every member has a [Recorder] (recorder.go). Rates and lag come from the replicated state, so each member has the
 // same series whoever leads. Latency and disk usage belong to one node, so each member also records the reports of the
-// others (nodes.go). The recorder writes rows to a store (store.go), which keeps the points of each [Range] as
-// runs of equal values (runs.go). file.go saves the store for the next start.
+// others (nodes.go). The recorder compares each sample with the previous one (baseline.go), and writes rows to a store
+// (store.go), which keeps the points of each [Range] as runs of equal values (runs.go). file.go saves the store for the
+// next start.
 //
 // # Invariants
 //

@@ -42,7 +42,8 @@ func (r *Recorder) Save(fsys vfs.FS, name string) (size int64, err error) {
 	return size, err
 }
 
-// Load replaces the history with that in a file. After an error the history is unchanged.
+// Load replaces the history with that in a file. After an error the history is unchanged. Call it before the first
+// Record.
 func (r *Recorder) Load(fsys vfs.FS, name string) error {
 	f, err := fsys.Open(name)
 	if err != nil {

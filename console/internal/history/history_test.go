@@ -141,6 +141,65 @@ func TestLimit(t *testing.T) {
 	expect(t, "after deletions", r.store.tracked, 9)
 }
 
+// idleSample has topics that each have a consumer group.
+func idleSample(topics int) (s broker.Sample) {
+	for i := range topics {
+		t := broker.TopicSample{Name: fmt.Sprint("t", i), ID: uint32(i + 1)}
+		s.Topics = append(s.Topics, t)
+		s.Consumers = append(s.Consumers, broker.ConsumerSample{Name: fmt.Sprint("c", i), Topics: []broker.TopicProgress{{Topic: t.Name, TopicID: t.ID}}})
+	}
+	return s
+}
+
+func TestIdleTopicsAllocateNothing(t *testing.T) {
+	r, now, s := New(), time.Unix(1_800_000_000, 0), idleSample(1000)
+	step := func(active int) {
+		for i := range active {
+			s.Topics[i].Stored++
+			s.Consumers[i].Topics[0].Position++
+		}
+		now = now.Add(Interval)
+		r.Record(now, s, true)
+	}
+	step(0)
+	step(len(s.Topics))
+	now = now.Add(2 * evictableAfter)
+	for range 30 {
+		step(1)
+	}
+	const steps = 20
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for range steps {
+		step(1)
+	}
+	runtime.ReadMemStats(&after)
+	if each := (after.TotalAlloc - before.TotalAlloc) / steps; each > 16<<10 {
+		t.Errorf("a sample of one busy and 999 idle topics allocates %d bytes", each)
+	}
+	expect(t, "an idle topic", r.Topic("t9", ranges[0], now).Latest, "map[in:0 lag:0 lag_seconds:0 out:0]")
+	expect(t, "its consumer group", tail(r.Consumer("c9", ranges[0], now), "out", 2), "[0 0]")
+	expect(t, "an unknown topic", r.Topic("u", ranges[0], now).Latest, "map[]")
+}
+
+func TestRatesContinueWhileOthersComeAndGo(t *testing.T) {
+	r, now, random := New(), time.Unix(1_800_000_000, 0), rand.New(rand.NewPCG(1, 2))
+	for step := range int64(100) {
+		s := idleSample(4)
+		s.Topics[3].Stored, s.Consumers[3].Topics[0].Position = 10*step, 5*step
+		s.Topics, s.Consumers = s.Topics[random.IntN(3):], s.Consumers[random.IntN(3):]
+		if random.IntN(2) == 0 {
+			s.Consumers[0].Topics = nil
+		}
+		r.Record(now, broker.Sample{}, false)
+		now = now.Add(Interval)
+		if r.Record(now, s, true); step > 0 {
+			expect(t, "the topic", r.Latest().Topic("t3"), Current{In: 2, Out: 1})
+			expect(t, "the consumer group", r.Latest().Consumer("c3"), Current{In: 2, Out: 1})
+		}
+	}
+}
+
 func TestNodes(t *testing.T) {
 	f := newFixture()
 	started, members := f.now, []string{"n0", "n1"}

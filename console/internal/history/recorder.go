@@ -1,6 +1,7 @@
 package history
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -15,20 +16,8 @@ type Recorder struct {
 
 	// The counters of the previous sample, from which rates are computed.
 	sampled  time.Time
-	stored   map[uint32]broker.TopicSample // by topic id
-	progress map[subscription]counters
+	baseline *baseline             // nil before the first sample
 	reports  map[string]nodeReport // by node
-}
-
-type subscription struct {
-	consumer string
-	topic    uint32
-}
-
-// counters is what the next sample needs of a broker.TopicProgress.
-type counters struct {
-	position, lag int64
-	resets        uint32
 }
 
 // New returns a Recorder with an empty history.
@@ -43,7 +32,23 @@ func New() *Recorder {
 type Snapshot struct {
 	At        time.Time // zero before the first sample
 	Consumers []broker.ConsumerSample
-	rows      map[key]row
+	topics    []broker.TopicSample
+	rows      map[key]row // the total, and the topics and consumer groups that are not idle
+	idle      row         // of all others
+}
+
+// row returns the values of the total, a topic or a consumer group, and whether the sample has it.
+func (s *Snapshot) row(k key) (values row, sampled bool) {
+	if values, sampled = s.rows[k]; sampled {
+		return values, true
+	}
+	switch k.kind {
+	case kindTopic:
+		sampled = slices.ContainsFunc(s.topics, func(t broker.TopicSample) bool { return t.Name == k.name })
+	case kindConsumer:
+		sampled = slices.ContainsFunc(s.Consumers, func(c broker.ConsumerSample) bool { return c.Name == k.name })
+	}
+	return s.idle, sampled
 }
 
 // Latest returns the newest sample.
@@ -74,74 +79,25 @@ func (s *Snapshot) current(k key) Current {
 // Record adds a sample of the replicated state. If current is false, the member may be behind its leader. Such a sample
 // only becomes the Snapshot, so that catching up does not look like a burst of traffic.
 func (r *Recorder) Record(now time.Time, s broker.Sample, current bool) {
-	stored := make(map[uint32]broker.TopicSample, len(s.Topics))
-	progress := make(map[subscription]counters, len(r.progress))
-	rows := make(map[key]row, len(s.Topics)+len(s.Consumers)+1)
-	topicIDs := make(map[key]uint64, len(s.Topics))
 	seconds := unknown // which makes all rates unknown
 	if elapsed := now.Sub(r.sampled); current && !r.sampled.IsZero() && elapsed > 0 {
 		seconds = float32(elapsed.Seconds())
 	}
-	empty := row{columnIn: 0 / seconds, columnOut: 0 / seconds}
-	total := empty
-	for _, t := range s.Topics {
-		stored[t.ID], topicIDs[key{kindTopic, t.Name}] = t, uint64(t.ID)
-		values := empty
-		values[columnIn] = float32(storedBetween(r.stored[t.ID], t)) / seconds
-		rows[key{kindTopic, t.Name}] = values
-		total[columnIn] += values[columnIn]
+	before := r.baseline
+	if !before.fits(s) {
+		before = before.fittedTo(s)
 	}
-	for _, c := range s.Consumers {
-		values := empty
-		for _, p := range c.Topics {
-			arrived, sub := storedBetween(r.stored[p.TopicID], stored[p.TopicID]), subscription{c.Name, p.TopicID}
-			progress[sub] = counters{p.Position, p.Lag, p.Resets}
-			out := 0 / seconds
-			if before, known := r.progress[sub]; known {
-				out = float32(consumed(before, p, arrived)) / seconds
-			}
-			values[columnIn] += float32(arrived) / seconds
-			values.addConsumption(out, p, now)
-			total.addConsumption(out, p, now)
-			if topic, exists := rows[key{kindTopic, p.Topic}]; exists {
-				topic.addConsumption(out, p, now)
-				rows[key{kindTopic, p.Topic}] = topic
-			}
-		}
-		rows[key{kindConsumer, c.Name}] = values
-	}
+	t := before.trafficUntil(s, now, seconds)
 	if current {
-		r.store.recordTraffic(now.Unix(), total, rows, topicIDs)
-		r.sampled, r.stored, r.progress = now, stored, progress
+		if before != r.baseline {
+			r.store.keepOnly(s)
+		}
+		r.store.recordTraffic(now.Unix(), t)
+		before.advanceTo(s)
+		r.sampled, r.baseline = now, before
 	}
-	rows[key{kind: kindTotal}] = total
-	r.latest.Store(&Snapshot{At: now, Consumers: s.Consumers, rows: rows})
-}
-
-// storedBetween returns how many messages a topic has received between two samples. before is zero for a new topic. The
-// result is 0 if queues were added, because a queue that was removed earlier comes back with its old messages.
-func storedBetween(before, after broker.TopicSample) int64 {
-	if before.Queues > 0 && after.Queues > before.Queues {
-		return 0
-	}
-	return max(0, after.Stored-before.Stored)
-}
-
-// consumed returns how many messages a consumer group has consumed between two samples. Offsets that were reset, or
-// that skipped messages which retention had removed, are not consumption.
-func consumed(before counters, after broker.TopicProgress, arrived int64) int64 {
-	if after.Resets != before.resets {
-		return 0
-	}
-	return max(0, min(after.Position-before.position, before.lag+arrived))
-}
-
-func (r *row) addConsumption(out float32, p broker.TopicProgress, now time.Time) {
-	r[columnOut] += out
-	r[columnLag] += float32(p.Lag)
-	if p.Lag > 0 && !p.Oldest.IsZero() {
-		r[columnLagSeconds] = max(r[columnLagSeconds], float32(now.Sub(p.Oldest)/time.Second))
-	}
+	t.rows[key{kind: kindTotal}] = t.total
+	r.latest.Store(&Snapshot{At: now, Consumers: s.Consumers, topics: s.Topics, rows: t.rows, idle: t.idle})
 }
 
 // Chart has several series over the same times.
@@ -184,7 +140,7 @@ func (r *Recorder) chart(of Range, now time.Time, keys ...key) *Chart {
 	}
 	for _, k := range keys {
 		points, tracked := r.store.read(k, of, end)
-		latest, sampled := snapshot.rows[k]
+		latest, sampled := snapshot.row(k)
 		if k.kind == kindRequests || k.kind == kindStorage {
 			latest, sampled = r.nodes.Load().rows[k]
 		}

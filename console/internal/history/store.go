@@ -1,11 +1,14 @@
 package history
 
 import (
+	"cmp"
 	"iter"
 	"math"
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/raftmq/raftmq/broker"
 )
 
 const (
@@ -194,24 +197,47 @@ type store struct {
 	lossyUntil int64
 }
 
-// recordTraffic records the total, and the rows of all existing topics and consumer groups. The series of deleted ones
-// are dropped, also if a new topic has taken the name: topicIDs has the current id for the key of each topic.
-func (st *store) recordTraffic(unix int64, total row, rows map[key]row, topicIDs map[key]uint64) {
+// keepOnly drops the series of the topics and consumer groups that a sample lacks, also if a new topic has taken the
+// name.
+func (st *store) keepOnly(sample broker.Sample) {
+	ids := make(map[key]uint64, len(sample.Topics)+len(sample.Consumers))
+	for _, t := range sample.Topics {
+		ids[key{kindTopic, t.Name}] = uint64(t.ID)
+	}
+	for _, c := range sample.Consumers {
+		ids[key{kindConsumer, c.Name}] = 0
+	}
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	for k, s := range st.series {
+		switch id, exists := ids[k]; {
+		case !k.isLimited():
+		case !exists, s.topicID != 0 && s.topicID != id:
+			st.drop(k)
+		default:
+			s.topicID = id
+		}
+	}
+}
+
+// recordTraffic records the total, and a row for every series of a topic or consumer group.
+func (st *store) recordTraffic(unix int64, t traffic) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	var evictable []key
 	for k, s := range st.series {
-		values, exists := rows[k]
+		if _, isActive := t.rows[k]; isActive || !k.isLimited() {
+			continue
+		}
 		switch idle := time.Duration(unix-s.active) * time.Second; {
-		case !k.isLimited():
-		case !exists, s.topicID != 0 && s.topicID != topicIDs[k], values.isIdle() && idle > ranges[len(ranges)-1].length():
+		case idle > ranges[len(ranges)-1].length():
 			st.drop(k)
-		case values.isIdle() && idle > evictableAfter:
+		case idle > evictableAfter && len(evictable) < len(t.rows):
 			evictable = append(evictable, k)
 		}
 	}
-	for k, values := range rows {
-		if st.series[k] != nil || values.isIdle() {
+	for k := range t.rows {
+		if st.series[k] != nil {
 			continue
 		}
 		if last := len(evictable) - 1; st.tracked >= TrackedMax && last >= 0 {
@@ -224,15 +250,15 @@ func (st *store) recordTraffic(unix int64, total row, rows map[key]row, topicIDs
 			continue
 		}
 		st.series[k] = st.idleSeries()
+		st.series[k].topicID = t.topicIDs[k]
 		st.tracked++
 	}
-	for k, values := range rows {
-		if s := st.series[k]; s != nil {
-			s.topicID = topicIDs[k]
-			s.addSince(unix, values, &trafficColumns)
+	for k, s := range st.series {
+		if k.isLimited() {
+			s.addSince(unix, cmp.Or(t.rows[k], t.idle), &trafficColumns)
 		}
 	}
-	st.add(unix, key{kind: kindTotal}, total)
+	st.add(unix, key{kind: kindTotal}, t.total)
 }
 
 // recordNodes records the rows of nodes, and drops the series of nodes for which isMember is false.
