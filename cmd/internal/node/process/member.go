@@ -130,7 +130,7 @@ func (m *member) open() (err error) {
 		p.founding.Attach(&o, m.raftPeers)
 	}
 	o.Logger, o.Metrics = p.logger.Named(g.Name), m.metrics()
-	o.RocketMQMetrics = prometheus.WrapRegistererWith(prometheus.Labels{"cluster": p.config.Cluster, "node_type": "broker", "node_id": g.Name}, p.rocketMQMetrics)
+	o.RocketMQMetrics = withLabels(prometheus.Labels{"cluster": p.config.Cluster, "node_type": "broker", "node_id": g.Name}, p.rocketMQMetrics)
 	if in.broker, err = broker.New(o); err != nil {
 		return err
 	}
@@ -152,7 +152,7 @@ func (m *member) ports() []port {
 
 // metrics returns the registry of the member. Its metrics carry the same labels however many members a process has.
 func (m *member) metrics() prometheus.Registerer {
-	return prometheus.WrapRegistererWith(prometheus.Labels{"cluster": m.process.config.Cluster, "broker_group": m.group.Name, "node": m.node}, m.process.metrics)
+	return withLabels(prometheus.Labels{"cluster": m.process.config.Cluster, "broker_group": m.group.Name, "node": m.node}, m.process.metrics)
 }
 
 // current returns the running instance, or nil and the reason why there is none.
