@@ -153,7 +153,7 @@ func (m *members) services() []service {
 	if m.process.tierStore != nil {
 		all = append(all, service{"object store probe", m.process.probeTier})
 	}
-	return append(all, service{"start-up", m.announce})
+	return append(all, service{"start-up", m.announce}, service{"idle memory", m.process.releaseIdleMemory})
 }
 
 // leave returns a context that ends when the process is asked to stop and every member has left without being missed by its clients, or
