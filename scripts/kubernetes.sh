@@ -4,15 +4,17 @@
 #
 #   scripts/kubernetes.sh                  all steps
 #   KEEP=1 scripts/kubernetes.sh STEP...   only these, and leave Kubernetes running for further ones; "down" ends it
+#   RECORD=1 scripts/kubernetes.sh         also write the output of the "console" blocks that it runs into the page
 #
 # DIST names a directory that "make packages" has filled, and OLD a program of release 0.8. Both are built otherwise. WORK is where logs and ledgers stay.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 cluster=$root/scripts/kubernetes/cluster.sh released=8090df31 released_tag=0.8.0 outside_host=10.77.0.11
 work=${WORK:-${TMPDIR:-/tmp}/raftmq-kubernetes}
-dist=${DIST:-$work/dist} released_chart=$work/released/deploy/chart
+page=$root/docs/kubernetes.md dist=${DIST:-$work/dist} released_chart=$work/released/deploy/chart
 declare -A libraries=([Remoting]=$root/test/compat/java/target/5.5.0/lib [Grpc]=$root/test/compat/v5/target/java/lib)
-steps=(build up install declare sync claim cut group grow shrink rollback by_hand volumes outside per_pod uninstall wait uninstall upgrade uninstall template)
+steps=(build up install declare sync claim cut group grow shrink rollback by_hand volumes outside per_pod uninstall wait uninstall first_sync
+  upgrade uninstall template)
 [ $# -eq 0 ] || steps=("$@")
 [ $# -gt 0 ] || rm -rf "$work"/{release,ledger,table}
 mkdir -p "$work"/{release,ledger,bin}
@@ -36,14 +38,54 @@ await() {
   done
 }
 
-# block HEADING N prints the Nth code block below a heading of the manual's page, with its placeholders filled in.
-block() {
-  awk -v heading="## $1" -v n="$2" '/^#+ / && !code { here = $0 == heading } /^```/ { code = !code; seen += here && code; next } code && here && seen == n' \
-    "$root/docs/kubernetes.md" |
-    sed -e "s|dist/raftmq-VERSION.tgz|$(chart)|" -e "s|REGISTRY/raftmq|raftmq --hosts mq.example.com|" -e "s|mq.example.com|$outside_host|" | grep . ||
-    fail "the page has no block $2 below $1"
+# position HEADING N: the number, among all code blocks of the page, of the Nth one below a heading.
+position() {
+  awk -v heading="$1" -v n="$2" '!code && sub(/^#+ /, "") { here = $0 == heading } /^```/ && (code = !code) { all++; if (here && ++seen == n) print all }' "$page" |
+    grep . || fail "the page has no block $2 below $1"
 }
-follow() { local text; text=$(block "$@"); "$cluster" run bash -euxo pipefail -c "$text"; }
+
+# block HEADING N prints that code block.
+block() {
+  local at
+  at=$(position "$@") || exit
+  awk -v at="$at" '/^```/ { code = !code; seen += code; next } code && seen == at' "$page"
+}
+
+# run_filled OPTIONS COMMANDS runs commands of the page, with their placeholders filled in.
+run_filled() {
+  "$cluster" run bash "$1" pipefail -c \
+    "$(sed -e "s|dist/raftmq-VERSION.tgz|$(chart)|" -e "s|REGISTRY/raftmq|raftmq --hosts mq.example.com|" -e "s|mq.example.com|$outside_host|" <<<"$2")"
+}
+
+# follow HEADING N runs a code block. In a transcript, as in those of test/manual, the lines that start with "$ " are the commands.
+follow() {
+  local text line
+  text=$(block "$@")
+  if [[ $text != '$ '* ]]; then run_filled -euxo "$text"; return; fi
+  sed -n 's/^\$ //p' <<<"$text" | while read -r line; do
+    echo "\$ $line"
+    run_filled -euo "$line" </dev/null 2>&1 || exit
+  done | tee "$work/transcript"
+  [ -z "${RECORD:-}" ] || record "$(position "$@")"
+}
+
+# record POSITION writes the last transcript into a code block of the page, and of its translation if it has one.
+record() {
+  local file
+  for file in "${page%.md}".*md; do
+    awk -v at="$1" -v transcript="$work/transcript" '/^```/ { code = !code; seen += code } !(code && seen == at) { print; next }
+      /^```/ { print; while ((getline line <transcript) > 0) print line }' "$file" >"$work/page"
+    cp "$work/page" "$file"
+  done
+}
+
+says() { { "${@:2}" 2>&1 || true; } | grep -- "$1"; }
+
+# awaits_init: the pods run, have found each other, and have created no cluster by themselves.
+awaits_init() {
+  await says 'run raftmq cluster init' raftmq_in_pod cluster status
+  await k wait --for 'jsonpath={.status.phase}=Running' pod -l app.kubernetes.io/part-of=raftmq --timeout 1m
+}
 
 settled() {
   await k rollout status statefulset -l app.kubernetes.io/instance=raftmq --timeout 1m
@@ -136,22 +178,28 @@ step_up() {
 }
 
 step_install() {
-  follow Install 1
+  follow 'Write the values' 1
+  follow 'Install the chart' 1
   k label namespace mq pod-security.kubernetes.io/enforce=restricted
+  awaits_init
+  follow 'Create the cluster' 1
+  follow 'Create the cluster' 2
+  k wait --for condition=Complete job/raftmq-install --timeout 10m
   settled
-  follow Install 2
+  follow 'Check the cluster' 1
 }
 
 step_declare() {
   block 'Declare topics and users' 1 >shop.yaml
   without_restarts follow 'Declare topics and users' 2
+  follow 'Declare topics and users' 3
   start_clients run raftmq.mq.svc:9876 raftmq.mq.svc:8081
   measured 'no change' sleep 20
   raftmq_in_pod doctor -c /etc/raftmq/cluster.yaml >"$work/doctor" || true # it also judges the machine
   if grep -E '^WRONG +secrets|share the machine|would stop with the zone' "$work/doctor"; then fail "doctor objects"; fi
 }
 
-sync_twice() { follow GitOps 1; follow GitOps 1; k wait --for condition=Complete job --all --timeout 10m; }
+sync_twice() { follow 'Sync with a GitOps tool' 1; follow 'Sync with a GitOps tool' 1; k wait --for condition=Complete job --all --timeout 10m; }
 step_sync() {
   local before
   before=$(secrets)
@@ -177,28 +225,27 @@ step_cut() { measured 'cut a node off' cut_node; }
 
 has_nodes() { [ "$(raftmq_in_pod node list -c /etc/raftmq/cluster.yaml | grep -c '^raftmq-.*RaftNode')" = "$1" ] || fail "members are not on $1 nodes"; }
 step_group() {
-  measured 'add a group' without_restarts follow Scale 1
+  measured 'add a group' without_restarts follow 'Add a broker group' 1
   raftmq_in_pod topic describe orders | grep RaftNode03
 }
-step_grow() { measured 'scale up' without_restarts follow Scale 2; has_nodes 4; }
-step_shrink() { measured 'scale down' without_restarts follow Scale 3; has_nodes 3; }
+step_grow() { measured 'scale up' without_restarts follow 'Add nodes' 1; has_nodes 4; follow 'Add nodes' 2; }
+step_shrink() { measured 'scale down' without_restarts follow 'Remove nodes' 1; has_nodes 3; }
 
 # The fourth pod returns with the claim that it had before.
 step_rollback() {
-  measured 'scale up again' without_restarts follow Scale 2
+  measured 'scale up again' without_restarts follow 'Add nodes' 1
   has_nodes 4
   measured 'roll back' without_restarts "$cluster" run helm rollback raftmq -n mq --timeout 10m
   has_nodes 3
 }
 
-says() { { "${@:2}" 2>&1 || true; } | grep -- "$1"; }
 scale_by_hand() {
   k scale statefulset raftmq --replicas 4
   await says 'higher value of nodes' k logs raftmq-3
   k scale statefulset raftmq --replicas 2
   await k wait --for delete pod/raftmq-2 --timeout 1m
   await says 'Start raftmq-2' raftmq_in_pod cluster status
-  follow Scale 4
+  follow 'Undo a change by hand' 1
 }
 step_by_hand() { measured 'kubectl scale' scale_by_hand; has_nodes 3; }
 
@@ -217,24 +264,44 @@ step_per_pod() {
   follow 'Connect from outside' 2
   settled
   start_clients outside "$(machine_of raftmq-namesrv-0):30876" "$(machine_of raftmq-0):30881"
-  measured 'outside, scale up' without_restarts follow Scale 2
+  measured 'outside, scale up' without_restarts follow 'Add nodes' 1
   has_nodes 4
 }
 
-# As Flux installs: Helm waits for all pods before it runs the job.
+# As Flux installs: Helm waits for all pods, and the fourth is not ready until the job has added it.
 step_wait() {
+  local helm
   k create namespace mq
   k apply -f secrets.yaml
-  "$cluster" run helm install raftmq "$(chart)" -n mq -f values.yaml --set nodes=4,userID=1000680000,apply.topic[0].name=orders --wait --timeout 10m
+  "$cluster" run helm install raftmq "$(chart)" -n mq -f values.yaml --set nodes=4,userID=1000680000,apply.topic[0].name=orders --wait --timeout 10m &
+  helm=$!
+  awaits_init
+  raftmq_in_pod cluster init --timeout 10m
+  wait $helm
+  k wait --for condition=Complete job/raftmq-install --timeout 10m
   has_nodes 4
+  raftmq_in_pod topic describe orders >/dev/null
 }
+
+# A new cluster from a rendering, without a Helm release.
+step_first_sync() {
+  k create namespace mq
+  k apply -f secrets.yaml
+  "$cluster" run helm template raftmq "$(chart)" -n mq -f values.yaml --set 'apply.topic[0].name=orders' | k apply -f -
+  awaits_init
+  raftmq_in_pod cluster init
+  await raftmq_in_pod topic describe orders
+  k delete statefulset,job --all
+  delete_namespace
+}
+
+delete_namespace() { k delete pod --all --grace-period 1; k delete namespace mq; }
 
 step_uninstall() {
   stop_clients
   [ ! -e "$work/ledger/Remoting" ] || await is_stored "$(now)"
   "$cluster" run helm uninstall raftmq -n mq
-  k delete pod --all --grace-period 1
-  k delete namespace mq
+  delete_namespace
   rm -f "$work"/ledger/*
 }
 
@@ -245,7 +312,7 @@ step_upgrade() {
   await raftmq_in_pod mqadmin updateTopic -b 127.0.0.1:10911 -t orders
   before=$(secrets)
   start_clients run raftmq.mq.svc:9876 raftmq.mq.svc:8081
-  measured 'upgrade from 0.8' follow Upgrade 1
+  measured 'upgrade from 0.8' follow 'Upgrade a release' 1
   [ "$(raftmq_in_pod version)" = "$(raftmq version)" ] || fail "the pods run another release"
   [ "$(secrets)" = "$before" ] || fail "the secrets have changed"
 }

@@ -24,7 +24,7 @@ func TestEveryTranscriptIsRun(t *testing.T) {
 			}
 			name = filepath.ToSlash(name)
 			isOurs := func(b transcript.Block) bool { return runsHere(name, b) }
-			if strings.HasSuffix(name, ".zh-CN.md") || !slices.ContainsFunc(transcript.Blocks(string(text)), isOurs) {
+			if strings.HasSuffix(name, ".zh-CN.md") || name == kubernetesPage || !slices.ContainsFunc(transcript.Blocks(string(text)), isOurs) {
 				continue
 			}
 			found++

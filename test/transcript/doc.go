@@ -5,8 +5,9 @@
 // the line above any other block makes it a file for the commands.
 //
 // The package runs nothing. Sections for which [NeedsMachines] is true are run by cmd/internal/histories on simulated
-// machines, and all others by test/manual on a dev cluster. A comparison looks at the words of an output, but not at
-// what changes from run to run, such as ids, numbers and the order of lines.
+// machines, the Kubernetes page by scripts/kubernetes.sh, and all others by test/manual on a dev cluster. A comparison
+// looks at the words of an output, but not at what changes from run to run, such as ids, numbers and the order of
+// lines.
 //
 // The package has no state. Two programs must not record the same page at once.
 package transcript

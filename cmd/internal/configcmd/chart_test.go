@@ -139,7 +139,7 @@ func TestTheChartHasTheSettingsOfASecureCluster(t *testing.T) {
 		values := generated(t, "--groups", groups)
 		dir := mount(t, values, render(t, "-f", values))
 		file := filepath.Join(dir, "machines", "cluster.yaml")
-		if r := raftmq(t, nil, "config", "init", file, "--secure", "--hosts", "a,b,c", "--groups", groups); r.Code != 0 {
+		if r := raftmq(t, nil, "config", "init", file, "--secure", "--folders", "--hosts", "a,b,c", "--groups", groups); r.Code != 0 {
 			t.Fatalf("%+v", r)
 		}
 		var settings []config.Config
@@ -310,15 +310,37 @@ func TestEachPodCanHaveAnOutsideAddress(t *testing.T) {
 }
 
 func TestTheJobsOfToolsThatRunHooks(t *testing.T) {
-	args := []string{"-f", generated(t), "--set", "nodes=4", "--api-versions", "batch/v1/Job"}
-	installed, upgraded := render(t, args...), render(t, append(args, "--is-upgrade")...)
-	for job, want := range map[string]any{"prepare": "pre-upgrade,pre-rollback", "sync": "post-install,post-upgrade,post-rollback", "join": nil} {
-		annotations, _ := installed.at("Job mq-" + job + "/metadata/annotations").(map[string]any)
-		if name := installed.at("Job mq-" + job + "/metadata/name"); name != "mq-"+job || annotations["helm.sh/hook"] != want {
-			t.Errorf("the job %s has the name %v and the annotations %v", job, name, annotations)
+	const prepare, always, later = "pre-upgrade,pre-rollback PreSync", "post-install,post-upgrade,post-rollback Sync", "post-upgrade,post-rollback Sync"
+	const earlier = "testdata/chart-0.8/nodes.yaml"
+	values := generated(t)
+	for _, c := range []struct {
+		name, values, flags string
+		want                map[string]string // the hooks of Helm and Argo CD, by job
+	}{
+		{"an installation that awaits cluster init", values, "", map[string]string{"prepare": prepare, "sync": later, "install": "<nil> Skip"}},
+		{"its upgrade", values, "--is-upgrade", map[string]string{"prepare": prepare, "sync": later}},
+		{"one that starts by itself", values, "--set config.bootstrap=true", map[string]string{"prepare": prepare, "sync": always, "join": "<nil> Sync"}},
+		{"its upgrade", values, "--set config.bootstrap=true --is-upgrade", map[string]string{"prepare": prepare, "sync": always}},
+		{"values of release 0.8", earlier, "--set config.bootstrap=false", map[string]string{"prepare": prepare, "sync": always, "join": "<nil> Sync"}},
+	} {
+		release := render(t, append(strings.Fields(c.flags), "-f", c.values, "--set", "nodes=4", "--api-versions", "batch/v1/Job")...)
+		got := map[string]string{}
+		for _, o := range release {
+			if below(o, "kind") == "Job" {
+				hooks := below(o, "metadata/annotations").(map[string]any)
+				got[strings.TrimPrefix(below(o, "metadata/name").(string), "mq-")] = fmt.Sprint(hooks["helm.sh/hook"], " ", hooks["argocd.argoproj.io/hook"])
+			}
+		}
+		if !reflect.DeepEqual(got, c.want) {
+			t.Errorf("%s %s: the jobs are %v, want %v", c.name, c.flags, got, c.want)
+		}
+		if install := release.at("Job mq-install/spec/template"); install != nil && !reflect.DeepEqual(install, release.at("Job mq-sync/spec/template")) {
+			t.Errorf("%s: the jobs install and sync take different steps", c.name)
+		}
+		if strings.Contains(fmt.Sprint(release), "cluster init") {
+			t.Errorf("%s: a pod runs cluster init, which would replace a lost cluster with an empty one", c.name)
 		}
 	}
-	upgraded.expect(t, map[string]string{"Job mq-join": "<nil>"})
 }
 
 func TestWithoutAClusterAJobMakesTheSecret(t *testing.T) {
@@ -426,13 +448,15 @@ func TestTheNotesNameUnsafeSettings(t *testing.T) {
 		_, text, _ := strings.Cut(out, "NOTES:")
 		return text
 	}
-	if text := notes("-f", generated(t)); strings.Contains(text, "WARNING") || !strings.Contains(text, "/raftmq topic create orders\n") {
+	text := notes("-f", generated(t))
+	hasCommands := strings.Contains(text, "/raftmq topic create orders\n") && strings.Contains(text, "/raftmq cluster init\n")
+	if !hasCommands || strings.Contains(text, "WARNING") || strings.Contains(text, "bootstrap") {
 		t.Errorf("with generated values:%s", text)
 	}
 	// The pod's own NameServer would answer with the outside address, through which admin requests are refused.
-	text := notes("--set", "secretName=s,groups=2,outside.address=mq.example.com:10911")
+	text = notes("--set", "secretName=s,groups=2,outside.address=mq.example.com:10911")
 	for _, want := range []string{
-		"topic create orders -n mq.shop.svc:9876\n", "outside.podNetwork", "deletes unread", "no login", "without TLS", "share a machine",
+		"topic create orders -n mq.shop.svc:9876\n", "outside.podNetwork", "deletes unread", "no login", "without TLS", "share a machine", "bootstrap=false",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the notes lack %q:%s", want, text)

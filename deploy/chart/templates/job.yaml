@@ -102,10 +102,18 @@ spec:
 {{- $runs = append $runs (dict "name" "prepare" "helm" "pre-upgrade,pre-rollback" "argo" "PreSync" "steps" $prepare "isEarly" true) }}
 {{- end }}
 {{- if or $runs .Values.apply }}
-{{- $runs = append $runs (dict "name" "sync" "helm" "post-install,post-upgrade,post-rollback" "argo" "Sync" "steps" $sync "isEarly" false) }}
+{{- $events := ternary "post-install,post-upgrade,post-rollback" "post-upgrade,post-rollback" (not (include "raftmq.awaitsInit" .)) }}
+{{- $runs = append $runs (dict "name" "sync" "helm" $events "argo" "Sync" "steps" $sync "isEarly" false) }}
 {{- end }}
+{{- $isInstall := and .Release.IsInstall (include "raftmq.runsHooks" .) }}
+{{- if and $isInstall (include "raftmq.awaitsInit" .) }}
+{{- /*
+A hook would keep helm install from returning until somebody has run cluster init, so an ordinary job takes the steps of sync. Argo CD runs sync itself.
+No job may run cluster init: an installation or a sync after the loss of all volumes looks like the first one.
+*/}}
+{{- $runs = append $runs (dict "name" "install" "argo" "Skip" "steps" $sync "isEarly" false) }}
+{{- else if and $isInstall (gt $nodes $replicas) }}
 {{- /* helm install --wait runs its hooks when all pods are ready, and those beyond replicas are not ready until they have been added. So this job is no hook. */}}
-{{- if and .Release.IsInstall (include "raftmq.runsHooks" .) (gt $nodes $replicas) }}
 {{- $runs = append $runs (dict "name" "join" "argo" "Sync" "steps" $join "isEarly" false) }}
 {{- end }}
 
