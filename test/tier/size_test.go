@@ -26,8 +26,8 @@ func TestBucketHoldsLittleMoreThanTheLiveMessages(t *testing.T) {
 		}
 		g.start()
 		busy, quiet := queue("busy", 0), queue("quiet", 0)
-		g.putTopic(busy.Topic, 1, "+retention=1h")
-		g.putTopic(quiet.Topic, 1, "+retention=30d")
+		g.putTopic(busy.Topic, 1, "+retention="+hour.String())
+		g.putTopic(quiet.Topic, 1, "+retention="+(30*24*hour).String())
 		g.awaitTier()
 		const rounds, roundsPerHour, busyPerRound = 48 * 4, 4, 10
 		const bodyBytes = 40_000 // with much less traffic, a day of the backup's snapshots would outweigh the messages
