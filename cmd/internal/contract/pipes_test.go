@@ -323,3 +323,13 @@ func TestTheConsoleTrimsAndEditsQuotas(t *testing.T) {
 		c.expectOutput("quota list -o json", "[]\n")
 	})
 }
+
+func TestProduceSaysWhetherItCreatesTheTopic(t *testing.T) {
+	simcluster.Run(t, simcluster.Options{Layout: simcluster.Shared(1, 1), NameServers: 1}, func(sim *simcluster.Cluster) {
+		c := cluster{sim}
+		c.Start()
+		c.expect(1, "topic produce new -m x --queue 0", "", "cannot create it")
+		c.expect(1, "topic produce new -i json --keep-queue", `{"body":"x","queue":0}`, "cannot create it")
+		c.expect(0, "topic produce new -m x", "", "the first message creates it")
+	})
+}

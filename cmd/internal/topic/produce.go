@@ -173,7 +173,7 @@ func (o *topicProduceCommand) addDelay() error {
 
 func (o *topicProduceCommand) sendAll(ctx context.Context, cmd *cobra.Command, c *client.Client, topic string) error {
 	queues := &chooser{client: c, topic: topic, broker: cmd.Flag("broker").Value.String(), timeout: o.client.Timeout, next: rand.IntN(1 << 20)}
-	if err := queues.checkTopic(ctx, cmd); err != nil {
+	if err := queues.checkTopic(ctx, cmd, o.keepQueue || cmd.Flags().Changed("queue")); err != nil {
 		return err
 	}
 	if _, err := o.compose(ctx, queues, record{Draft: msgformat.Draft{Queue: -1}}); err != nil { // wrong flags fail before any input is read

@@ -135,7 +135,7 @@ type choice struct {
 
 // checkTopic fails at once for a topic that does not exist and that no send would create. Other errors are left to the
 // sends, which retry.
-func (ch *chooser) checkTopic(ctx context.Context, cmd *cobra.Command) error {
+func (ch *chooser) checkTopic(ctx context.Context, cmd *cobra.Command, namesQueues bool) error {
 	ctx, cancel := command.WithTimeout(ctx, min(time.Second, ch.timeout))
 	defer cancel()
 	_, missing := ch.client.Route(ctx, ch.topic)
@@ -143,8 +143,11 @@ func (ch *chooser) checkTopic(ctx context.Context, cmd *cobra.Command) error {
 		return nil
 	}
 	if _, err := ch.client.Route(ctx, message.AutoCreateKey); err == nil {
-		hint := command.SuggestFrom(ch.client, client.ObjectTopic, ch.topic)
-		fmt.Fprintf(cmd.ErrOrStderr(), "topic %s does not exist, so the first message creates it%s\n", ch.topic, hint)
+		outcome, hint := "so the first message creates it", command.SuggestFrom(ch.client, client.ObjectTopic, ch.topic)
+		if namesQueues {
+			outcome = "and a message that names its queue cannot create it"
+		}
+		fmt.Fprintf(cmd.ErrOrStderr(), "topic %s does not exist, %s%s\n", ch.topic, outcome, hint)
 	} else if known, _ := ch.client.Admin().Topics(ctx); errors.Is(err, client.ErrNoTopic) && len(known) > 0 { // else the brokers are starting
 		return missing
 	}
