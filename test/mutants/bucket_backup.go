@@ -44,8 +44,8 @@ var bucketBackupMutants = []mutant{
 		pkg: "raftlog", test: "TestRestoreFromParts",
 	},
 	{
-		name: "rehearsal-takes-over", what: "the broker group of a rehearsal claims the archive when it starts",
-		file: "internal/restore/restore.go", is: "readOnly.ReadOnly = true", becomes: "readOnly.ReadOnly = false",
+		name: "rehearsal-takes-over", what: "the restore for a rehearsal claims the archive",
+		file: "internal/restore/restore.go", is: "if !o.ReadOnly {", becomes: "if true {",
 		pkg: "test/tier", test: "TestRehearsalWritesNothing",
 	},
 	{

@@ -70,7 +70,7 @@ var waitingMutants = []mutant{
 	{
 		name: "shortage-removed-again", what: "retention removes the shortage again before the disk shows the first removal",
 		file: "raftlog/diskspace/account.go", is: "r.Freeing += l.Removable", becomes: "r.Freeing += 0",
-		pkg: "test/tier", test: "TestFullDiskWithShortIntervalsIsFreedAtOnce",
+		pkg: "raftlog/diskspace", test: "TestRemovedLogCountsUntilItIsFree",
 	},
 	{
 		name: "headroom-taken", what: "copies of later messages take the room of those in the front of the log",

@@ -238,21 +238,25 @@ func TestSurvivorsBeyondTheSizeLimitAreNotCopiedForEver(t *testing.T) {
 }
 
 // The disk is checked once a second, and a burst fills it sooner. It must leave room for the copies, or no log could
-// ever be removed.
+// ever be removed. The larger disk is so empty before the burst that the room for a pass of compaction is not counted.
 func TestBurstLeavesRoomForTheCopiesOfSurvivors(t *testing.T) {
 	race.SkipLong(t)
 	configure := func(o *broker.Options) { o.Retention, o.BoundaryBytes = time.Minute, 2<<20 }
-	simulateCompaction(t, 1, false, configure, func(g *group) {
-		g.members[0].disk.SetCapacity(20 << 20)
-		g.putTopic("plain", 1, "")
-		g.put(stateQueue, 100<<10, numberedKeys(0, 40)...)
-		g.run(3 * time.Second)
-		plain := queue("plain", 0)
-		m := g.newMessage(plain, 100<<10)
-		for g.trySend(plain, m) == nil {
-		}
-		g.checkLastValues(stateQueue)
-	})
+	for _, mib := range []int64{20, 32} {
+		t.Run(fmt.Sprint(mib, " MiB"), func(t *testing.T) {
+			simulateCompaction(t, 1, false, configure, func(g *group) {
+				g.members[0].disk.SetCapacity(mib << 20)
+				g.putTopic("plain", 1, "")
+				g.put(stateQueue, 100<<10, numberedKeys(0, 40)...)
+				g.run(3 * time.Second)
+				plain := queue("plain", 0)
+				m := g.newMessage(plain, 100<<10)
+				for g.trySend(plain, m) == nil {
+				}
+				g.checkLastValues(stateQueue)
+			})
+		})
+	}
 }
 
 // A member that has installed a snapshot lacks the survivors before it until it has caught up. If the broker group is

@@ -212,11 +212,18 @@ func TestDeletingATopicFreesAFullDisk(t *testing.T) {
 	simulateSmallDisk(t, true, func(g *group) {
 		for n := 0; g.trySend(stateQueue, g.keyed(stateQueue, strconv.Itoa(n), fillerBytes)) == nil; n++ {
 		}
-		total, free, err := g.members[0].disk.Usage("/data")
-		g.must(err)
-		g.members[0].disk.SetCapacity(total - free + 512<<10)
+		takeHalfOfTheReserve := func() {
+			total, free, err := g.members[0].disk.Usage("/data")
+			g.must(err)
+			g.members[0].disk.SetCapacity(total - free + 512<<10)
+		}
+		takeHalfOfTheReserve()
 		g.run(time.Minute)
 		g.refused(g.sendFiller(client.Message{}), "disk full")
+		takeHalfOfTheReserve() // retention has freed enough for entries that are not messages
+		g.until(func() string {
+			return unless(g.leader().broker.Node().Status().SendsRefused != "", "the log accepts ordinary entries")
+		})
 		g.deleteTopic(stateQueue.Topic)
 		g.retry(func() error { return g.sendFiller(client.Message{}) })
 	})
