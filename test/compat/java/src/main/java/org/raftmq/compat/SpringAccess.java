@@ -10,6 +10,7 @@ import org.apache.rocketmq.spring.core.RocketMQTemplate;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.annotation.Import;
 
 /** An application with rocketmq-spring-boot-starter whose user is in its properties. It speaks TLS. */
 final class SpringAccess extends AccessClient {
@@ -48,14 +49,16 @@ final class SpringAccess extends AccessClient {
 
     /** Only sends. */
     @EnableAutoConfiguration
+    @Import(SpringCases.ProducerTimeout.class)
     public static class Sender {
     }
 
     /** Listens, too. */
     @EnableAutoConfiguration
+    @Import(SpringCases.ProducerTimeout.class)
     @RocketMQMessageListener(topic = "${access.topic}", consumerGroup = "${access.group}", accessKey = "${access.user}", secretKey = "${access.password}",
         tlsEnable = "true", consumeFromWhere = ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET)
-    public static class Listener implements RocketMQListener<String> {
+    public static class Listener extends SpringCases.Listener implements RocketMQListener<String> {
         @Override
         public void onMessage(String body) {
             listening.came.add(body);
