@@ -35,6 +35,7 @@ build() {
   [ -f "$target.built" ] && [ -z "$(find "$project/src" "$pom" -newer "$target.built" -print -quit)" ] && return
   local goals=(-q -B -f "$pom" "-D$property=${version#spring-}" compile dependency:copy-dependencies)
   local pause offline=-o
+  rm -rf "$target/classes" # Maven misses changes in the sources that it compiles only because others use them
   for pause in 0 0 5 20; do
     sleep "$pause"
     if MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${MAVEN_OPTS:-}" mvn $offline "${goals[@]}" >"$target.log" 2>&1; then
