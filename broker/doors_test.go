@@ -199,6 +199,11 @@ func TestToolsWalkARoute(t *testing.T) {
 		if got := generation(); got != before+4 {
 			t.Errorf("two more resets: generation %d after %d", got, before)
 		}
+		g.pass(registrar.FanOutTimeout)
+		first, second := g.call((leader+1)%3, 12, query, nil), g.call((leader+2)%3, 12, query, nil)
+		if first.Code != protocol.Success || second.Code == protocol.Success {
+			t.Errorf("a query that reaches only the followers is answered %d and %d", first.Code, second.Code)
+		}
 	})
 }
 

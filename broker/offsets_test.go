@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -87,29 +89,37 @@ func TestEveryWayOfACommit(t *testing.T) {
 // TestCommitsWhileTheirGroupIsDeleted: what comes between the proposal of the deletion and its end does not bring
 // offsets back.
 func TestCommitsWhileTheirGroupIsDeleted(t *testing.T) {
-	one(t, nil, func(t *testing.T, g *testGroup) {
-		g.send(0, "T", 0, "", "x", protocol.Success)
-		g.call(0, 34, nil, consumerHeartbeat("c", "g", "T"))
-		g.members[0].fs.AddHook(func(op *vfs.Op) error {
-			if op.Kind == vfs.OpSync {
-				g.pass(150 * time.Millisecond) // longer than commits are gathered
+	for _, connected := range []bool{true, false} {
+		one(t, nil, func(t *testing.T, g *testGroup) {
+			g.send(0, "T", 0, "", "x", protocol.Success)
+			m := g.members[0].broker.member.Load()
+			if _, err := rpc.ProposeAndWait(t.Context(), m.Proposer.Propose, state.AppendPutGroup(nil, state.DefaultGroup("g"), false), 1); err != nil {
+				t.Fatal(err)
 			}
-			return nil
+			if connected {
+				g.call(0, 34, nil, consumerHeartbeat("c", "g", "T"))
+			}
+			g.members[0].fs.AddHook(func(op *vfs.Op) error {
+				if op.Kind == vfs.OpSync {
+					g.pass(150 * time.Millisecond) // longer than commits are gathered
+				}
+				return nil
+			})
+			deleted := make(chan int32, 1)
+			go func() { deleted <- g.administer(0, 207, fields("groupName", "g", "cleanOffset", true)).Code }()
+			for len(deleted) == 0 { // the deletion may wait long before it is proposed
+				g.pass(3 * time.Millisecond)
+				g.oneway(0, 15, fields("consumerGroup", "g", "topic", "T", "queueId", 0, "commitOffset", 1), nil)
+			}
+			if code := <-deleted; code != protocol.Success {
+				t.Fatal(code)
+			}
+			g.pass(time.Second)
+			if o, _, ok := m.State.ConsumerOffset("g", "T", 0); ok {
+				t.Errorf("connected %t: the group is gone, its offset is %d", connected, o)
+			}
 		})
-		deleted := make(chan int32, 1)
-		go func() { deleted <- g.administer(0, 207, fields("groupName", "g", "cleanOffset", true)).Code }()
-		for range 100 {
-			g.pass(3 * time.Millisecond)
-			g.oneway(0, 15, fields("consumerGroup", "g", "topic", "T", "queueId", 0, "commitOffset", 1), nil)
-		}
-		if code := <-deleted; code != protocol.Success {
-			t.Fatal(code)
-		}
-		g.pass(time.Second)
-		if o, _, ok := g.members[0].broker.State().ConsumerOffset("g", "T", 0); ok {
-			t.Errorf("the group is gone, its offset is %d", o)
-		}
-	})
+	}
 }
 
 // TestALeaderThatStopsHandsOnWhatItGathered: a consumer says one way how far it is while leadership is handed over.

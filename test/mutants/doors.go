@@ -24,6 +24,11 @@ var doorMutants = []mutant{
 	},
 	{
 		name: "each-name-anew", what: "what a tool asks of each broker name of a route is found, and done, once for each",
+		file: "broker/internal/registrar/fanout.go", is: "\t\treturn fanOut, false\n", becomes: "\t\treturn fresh, true\n",
+		pkg: "broker", test: "TestToolsWalkARoute",
+	},
+	{
+		name: "each-follower-anew", what: "a query that reaches the leader only through its followers is answered once for each",
 		file: "broker/internal/registrar/fanout.go", is: "\t\treturn fanOut, false\n", becomes: "\t\treturn fanOut, true\n",
 		pkg: "broker", test: "TestToolsWalkARoute",
 	},

@@ -18,9 +18,9 @@ var raftlogMutants = []mutant{
 		pkg: "broker", test: "TestASendThatIsRetriedThroughADiskStallIsStoredOnce",
 	},
 	{
-		name: "one-fsync-a-request", what: "a member fsyncs every append request by itself, and one with a slow disk falls behind for ever",
+		name: "one-fsync-a-request", what: "a member fsyncs every append request by itself, also those that have waited for its slow disk",
 		file: "raftlog/internal/wire/submit.go", is: "if !open || !join(a, b) {", becomes: "if !open || b != nil {",
-		pkg: "raftlog", test: "TestAMemberWithASlowerDiskIsPromotedUnderLoad",
+		pkg: "raftlog/internal/wire", test: "TestRequestsThatWaitForRaftBecomeOne",
 	},
 	{
 		name: "joined-over-a-gap", what: "append requests of which the second does not go on where the first ends become one",

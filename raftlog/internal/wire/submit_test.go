@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -40,6 +41,27 @@ func TestJoin(t *testing.T) {
 			t.Errorf("%s: %v, %+v", name, joined, tt.a)
 		}
 	}
+}
+
+// TestRequestsThatWaitForRaftBecomeOne: raft fsyncs once for all that has arrived during its last fsync.
+func TestRequestsThatWaitForRaftBecomeOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := &Network{}
+		tr := &Transport{net: n, raft: idle{}, consumer: make(chan raft.RPC), ctx: t.Context()}
+		tr.Serve()
+		const requests = 5
+		received, pending := make(chan *raft.AppendEntriesRequest, requests), make(chan pendingAnswer, requests)
+		for prev := range uint64(requests) {
+			received <- request(prev, 3, prev, 3)
+		}
+		close(received)
+		go n.submitAppends(received, pending)
+		synctest.Wait() // raft is busy
+		a := (<-tr.consumer).Command.(*raft.AppendEntriesRequest)
+		if p := <-pending; len(a.Entries) != requests || p.requests != requests {
+			t.Errorf("of %d requests with one entry each, raft gets %d entries and answers %d requests", requests, len(a.Entries), p.requests)
+		}
+	})
 }
 
 // TestSubmittedRequestsStayInOrder: whatever raft takes at once, it sees every entry once and in order, and each
