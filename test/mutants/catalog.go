@@ -13,7 +13,7 @@ var catalogMutants = []mutant{
 		name: "deleted-users-stay", what: "a broker group copies the deletion of a user without applying it",
 		file: "broker/internal/catalog/apply.go", is: "\t\t\ttexts[rec.Name] = rec.Value\n",
 		becomes: "\t\t\ttexts[rec.Name] = cmp.Or(rec.Value, u.state.Access().Texts[rec.Name])\n",
-		pkg:     catalogTests, test: "TestHistories",
+		pkg:     catalogTests, test: "TestAGroupThatWasDownCatchesUp",
 	},
 	{
 		name: "collected-tombstones-are-missed", what: "a broker group that was down for long keeps what was deleted",
