@@ -52,7 +52,7 @@ round() {
   part fuzz nice -n 19 scripts/fuzz.sh "$(share 20)" &
   {
     part sim env HISTORIES="$(share 100)" CUTS="$(share 300)" SUCCESSIONS="$(share 30)" TIER="$(share 15)" RACE="$(share 10)" SEED="$seed" KEEP="$PWD/campaign-failures" nice -n 5 scripts/sim.sh
-    part sweeps nice -n 5 scripts/sweeps.sh "$(share 30)"
+    part sweeps env CRASH_STATES_MIN="$(share 20000)" CORRUPTIONS_MIN="$(share 20000)" nice -n 5 scripts/sweeps.sh "$(share 30)"
   } &
   part cluster go test -count=1 -timeout "$((20 + $(share 60)))m" ./test/cluster -run 'TestHistories|TestRot' -v -parallel 3 -histories "$(share 10)" -length 30s -rot "$(share 12)" -seed "$seed"
   wait
