@@ -13,8 +13,8 @@ cluster=$root/scripts/kubernetes/cluster.sh released=8090df31 released_tag=0.8.0
 work=${WORK:-${TMPDIR:-/tmp}/raftmq-kubernetes}
 page=$root/docs/kubernetes.md dist=${DIST:-$work/dist} released_chart=$work/released/deploy/chart
 declare -A libraries=([Remoting]=$root/test/compat/java/target/5.5.0/lib [Grpc]=$root/test/compat/v5/target/java/lib)
-steps=(build up install declare sync claim cut group grow shrink rollback by_hand volumes outside per_pod uninstall wait uninstall first_sync
-  upgrade uninstall template)
+steps=(build up install declare sync claim cut group grow shrink rollback by_hand volumes outside per_pod uninstall wait uninstall
+  explicit uninstall first_sync upgrade uninstall template)
 [ $# -eq 0 ] || steps=("$@")
 [ $# -gt 0 ] || rm -rf "$work"/{release,ledger,table}
 mkdir -p "$work"/{release,ledger,bin}
@@ -181,10 +181,6 @@ step_install() {
   follow 'Write the values' 1
   follow 'Install the chart' 1
   k label namespace mq pod-security.kubernetes.io/enforce=restricted
-  awaits_init
-  follow 'Create the cluster' 1
-  follow 'Create the cluster' 2
-  k wait --for condition=Complete job/raftmq-install --timeout 10m
   settled
   follow 'Check the cluster' 1
 }
@@ -268,26 +264,28 @@ step_per_pod() {
   has_nodes 4
 }
 
+create_namespace() { k create namespace mq; k apply -f secrets.yaml; }
+
 # As Flux installs: Helm waits for all pods, and the fourth is not ready until the job has added it.
 step_wait() {
-  local helm
-  k create namespace mq
-  k apply -f secrets.yaml
-  "$cluster" run helm install raftmq "$(chart)" -n mq -f values.yaml --set nodes=4,userID=1000680000,apply.topic[0].name=orders --wait --timeout 10m &
-  helm=$!
-  awaits_init
-  raftmq_in_pod cluster init --timeout 10m
-  wait $helm
-  k wait --for condition=Complete job/raftmq-install --timeout 10m
+  create_namespace
+  "$cluster" run helm install raftmq "$(chart)" -n mq -f values.yaml --set nodes=4,userID=1000680000,apply.topic[0].name=orders --wait --timeout 10m
   has_nodes 4
-  raftmq_in_pod topic describe orders >/dev/null
 }
 
-# A new cluster from a rendering, without a Helm release.
+step_explicit() {
+  create_namespace
+  follow 'Start the cluster explicitly' 1
+  awaits_init
+  follow 'Start the cluster explicitly' 2
+  follow 'Start the cluster explicitly' 3
+  k wait --for condition=Complete job/raftmq-install --timeout 10m
+}
+
+# An explicit first start from a rendering, without a Helm release.
 step_first_sync() {
-  k create namespace mq
-  k apply -f secrets.yaml
-  "$cluster" run helm template raftmq "$(chart)" -n mq -f values.yaml --set 'apply.topic[0].name=orders' | k apply -f -
+  create_namespace
+  "$cluster" run helm template raftmq "$(chart)" -n mq -f values.yaml --set 'config.bootstrap=false,apply.topic[0].name=orders' | k apply -f -
   awaits_init
   raftmq_in_pod cluster init
   await raftmq_in_pod topic describe orders

@@ -139,7 +139,7 @@ func TestTheChartHasTheSettingsOfASecureCluster(t *testing.T) {
 		values := generated(t, "--groups", groups)
 		dir := mount(t, values, render(t, "-f", values))
 		file := filepath.Join(dir, "machines", "cluster.yaml")
-		if r := raftmq(t, nil, "config", "init", file, "--secure", "--folders", "--hosts", "a,b,c", "--groups", groups); r.Code != 0 {
+		if r := raftmq(t, nil, "config", "init", file, "--secure", "--hosts", "a,b,c", "--groups", groups); r.Code != 0 {
 			t.Fatalf("%+v", r)
 		}
 		var settings []config.Config
@@ -311,17 +311,17 @@ func TestEachPodCanHaveAnOutsideAddress(t *testing.T) {
 
 func TestTheJobsOfToolsThatRunHooks(t *testing.T) {
 	const prepare, always, later = "pre-upgrade,pre-rollback PreSync", "post-install,post-upgrade,post-rollback Sync", "post-upgrade,post-rollback Sync"
-	const earlier = "testdata/chart-0.8/nodes.yaml"
+	const earlier, explicit = "testdata/chart-0.8/nodes.yaml", "--set config.bootstrap=false"
 	values := generated(t)
 	for _, c := range []struct {
 		name, values, flags string
 		want                map[string]string // the hooks of Helm and Argo CD, by job
 	}{
-		{"an installation that awaits cluster init", values, "", map[string]string{"prepare": prepare, "sync": later, "install": "<nil> Skip"}},
-		{"its upgrade", values, "--is-upgrade", map[string]string{"prepare": prepare, "sync": later}},
-		{"one that starts by itself", values, "--set config.bootstrap=true", map[string]string{"prepare": prepare, "sync": always, "join": "<nil> Sync"}},
-		{"its upgrade", values, "--set config.bootstrap=true --is-upgrade", map[string]string{"prepare": prepare, "sync": always}},
-		{"values of release 0.8", earlier, "--set config.bootstrap=false", map[string]string{"prepare": prepare, "sync": always, "join": "<nil> Sync"}},
+		{"an installation", values, "", map[string]string{"prepare": prepare, "sync": always, "join": "<nil> Sync"}},
+		{"its upgrade", values, "--is-upgrade", map[string]string{"prepare": prepare, "sync": always}},
+		{"one that awaits cluster init", values, explicit, map[string]string{"prepare": prepare, "sync": later, "install": "<nil> Skip"}},
+		{"its upgrade", values, explicit + " --is-upgrade", map[string]string{"prepare": prepare, "sync": later}},
+		{"values of release 0.8", earlier, explicit, map[string]string{"prepare": prepare, "sync": always, "join": "<nil> Sync"}},
 	} {
 		release := render(t, append(strings.Fields(c.flags), "-f", c.values, "--set", "nodes=4", "--api-versions", "batch/v1/Job")...)
 		got := map[string]string{}
@@ -448,13 +448,15 @@ func TestTheNotesNameUnsafeSettings(t *testing.T) {
 		_, text, _ := strings.Cut(out, "NOTES:")
 		return text
 	}
-	text := notes("-f", generated(t))
-	hasCommands := strings.Contains(text, "/raftmq topic create orders\n") && strings.Contains(text, "/raftmq cluster init\n")
-	if !hasCommands || strings.Contains(text, "WARNING") || strings.Contains(text, "bootstrap") {
+	values := generated(t)
+	if text := notes("-f", values); strings.Contains(text, "WARNING") || !strings.Contains(text, "/raftmq topic create orders\n") {
 		t.Errorf("with generated values:%s", text)
 	}
+	if text := notes("-f", values, "--set", "config.bootstrap=false"); !strings.Contains(text, "/raftmq cluster init\n") {
+		t.Errorf("with an explicit first start:%s", text)
+	}
 	// The pod's own NameServer would answer with the outside address, through which admin requests are refused.
-	text = notes("--set", "secretName=s,groups=2,outside.address=mq.example.com:10911")
+	text := notes("--set", "secretName=s,groups=2,outside.address=mq.example.com:10911")
 	for _, want := range []string{
 		"topic create orders -n mq.shop.svc:9876\n", "outside.podNetwork", "deletes unread", "no login", "without TLS", "share a machine", "bootstrap=false",
 	} {

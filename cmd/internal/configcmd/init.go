@@ -71,7 +71,6 @@ files are kept. The command lists the files to copy to each machine.
 
 With --kubernetes, FILE gets the values with which the Helm chart installs the cluster of --secure, and
 secrets.yaml beside it gets the Secrets. --hosts then adds names to the certificate, for clients outside.
-As with --folders, the first start needs raftmq cluster init.
 
 Without FILE, the cluster file is printed with the secrets inline.`,
 		Example: `  raftmq config init cluster.hcl --hosts 10.0.0.10,10.0.0.11,10.0.0.12

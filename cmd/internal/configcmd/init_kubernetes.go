@@ -109,8 +109,6 @@ func (o *configInitCommand) writeRelease(cmd *cobra.Command, args []string) erro
 to install the cluster:
   kubectl apply -f %[2]s
   helm install %[3]s CHART --namespace %[4]s -f %[1]s
-and when its pods are running:
-  kubectl -n %[4]s exec %[3]s-0 -- /raftmq cluster init
 `, file, result.Manifest, r.name, r.namespace)
 	return command.PrintJSON(cmd, result)
 }
@@ -130,14 +128,12 @@ tls:
   secretName: %[1]s-tls
 
 # Keys of the cluster file: config has those of the cluster, and broker those of every broker group.
-# With bootstrap: false, empty pods never create a cluster by themselves. The first start needs raftmq cluster init.
 %[5]s`
 
 // values returns the settings of a secure cluster file, without the addresses and paths that the chart supplies.
 func (o *configInitCommand) values(r release) ([]byte, error) {
 	c := o.clusterWithFiles()
 	c.TLS.CertFile, c.TLS.KeyFile, c.TLS.CAFile = "tls/tls.crt", "tls/tls.key", "tls/ca.crt"
-	c.Bootstrap = false
 	defaults := config.Default()
 	c.DataDir, c.Namesrv.Addrs, c.Admin.Listen = defaults.DataDir, defaults.Namesrv.Addrs, defaults.Admin.Listen
 	settings, err := document(c, config.Writing{OnlyChanged: true})

@@ -9,7 +9,7 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{ if .Capabilities.APIVersions.Has "batch/v1/Job" }}true{{ end }}
 {{- end }}
 
-{{- /* Not empty if a new release waits for raftmq cluster init, as with generated values. Values of earlier releases have no nameServers. */}}
+{{- /* Not empty if a new release waits for raftmq cluster init. Values of earlier releases have no nameServers. */}}
 {{- define "raftmq.awaitsInit" -}}
 {{ if and .Values.nameServers (not (dig "bootstrap" true .Values.config)) }}true{{ end }}
 {{- end }}
