@@ -4,7 +4,7 @@
 #
 #   scripts/measure/rebuild.sh [MESSAGES [ROUNDS]]   default: 1700000, which is about 2 GB of log, and 3
 #
-# Let nothing else run meanwhile. TMPDIR is where the data lies, 12 GB at most. PORT (25600) to PORT+99 are used. RAFTMQ names a program to measure.
+# Let nothing else run meanwhile. TMPDIR is where the data lies, 15 GB at most. PORT (25600) to PORT+99 are used. RAFTMQ names a program to measure.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -14,7 +14,7 @@ messages=${1:-1700000} rounds=${2:-3} port=${PORT:-25600}
 
 dev() { "$raftmq" dev "$@" --dir "$dir"; }
 of_leader() { dev status | awk -v column="$1" '$3 == "leader" { print $column }'; }
-copy() { cp -r "$1" "$work/copy" && sync -f "$work/copy"; }
+copy() { cp -r --sparse=always "$1" "$work/copy" && sync -f "$work/copy"; } # without the space that the log has only reserved
 
 # rebuild NODE INDEX: starts a member, and returns when it has applied that entry.
 rebuild() {
@@ -59,9 +59,8 @@ for round in $(seq "$rounds"); do
   sync
   copied=$(seconds copy "$source")
   megabytes=$(du -s --block-size=MB "$work/copy" | cut -d M -f 1)
-  rm -r "$work/copy"
-  sync
   read -r _ before < <(under_sends sleep 10)
   read -r rebuilt during < <(under_sends rebuild "$lost" "$(of_leader 10)")
   echo "| $megabytes | $copied | $rebuilt | $before | $during |"
+  rm -r "$work/copy" # only now, because a disk can be slow for a while after a large deletion
 done
