@@ -104,7 +104,7 @@ func newDirectory(fsys vfs.FS, dir string, id identity) *directory {
 // openDirectory locks o.Dir and reads its identity, or makes one if the directory is new. If successor is not nil,
 // it also opens the directory of a superseded member, and stores there the lineage that has replaced it.
 func openDirectory(o *Options, successor *string) (*directory, error) {
-	if err := smallfile.MakeDir(o.FS, o.Dir); err != nil {
+	if err := vfs.MakeDir(o.FS, o.Dir); err != nil {
 		return nil, err
 	}
 	lock, err := o.FS.Lock(path.Join(o.Dir, lockFile))

@@ -60,7 +60,7 @@ func newImageStore(fsys vfs.FS, dir string) *imageStore {
 func openImageStore(o *Options, log *commitlog.Log, history *confHistory, logger hclog.Logger) (*imageStore, error) {
 	s := newImageStore(o.FS, path.Join(o.Dir, imagesDir))
 	s.log, s.history, s.logger = log, history, logger
-	if err := smallfile.MakeDir(s.fs, s.dir); err != nil {
+	if err := vfs.MakeDir(s.fs, s.dir); err != nil {
 		return nil, err
 	}
 	names, err := s.fs.List(s.dir)

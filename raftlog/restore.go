@@ -12,7 +12,6 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
-	"github.com/raftmq/raftmq/raftlog/internal/smallfile"
 	"github.com/raftmq/raftmq/raftlog/internal/stable"
 )
 
@@ -69,7 +68,7 @@ func newRestoring(o Options) (*restoring, error) {
 		Version: 1, Name: o.Name, Group: o.Group, Instance: newUUID(),
 		UUID: newUUID(), ListHash: listHash(o.Peers), Founding: true, Recovering: true, Absent: o.Absent,
 	}
-	if err := smallfile.MakeDir(o.FS, r.opts.Dir); err != nil {
+	if err := vfs.MakeDir(o.FS, r.opts.Dir); err != nil {
 		return nil, err
 	}
 	lock, err := o.FS.Lock(path.Join(r.opts.Dir, lockFile))
@@ -128,7 +127,7 @@ func (r *restoring) writeTerm(term uint64) error {
 // image implements backupTaker.
 func (r *restoring) image(m *imageMeta, state io.Reader) error {
 	images := newImageStore(r.opts.FS, path.Join(r.opts.Dir, imagesDir))
-	if err := smallfile.MakeDir(images.fs, images.dir); err != nil {
+	if err := vfs.MakeDir(images.fs, images.dir); err != nil {
 		return err
 	}
 	w, err := images.create(m.index())

@@ -27,7 +27,7 @@ func SetAside(fsys vfs.FS, dir, to string) error {
 	}
 	defer lock.Close()
 	// 1. A home for the old directory. 2. The move. 3. Both sides of it made durable, the new name first.
-	if err := smallfile.MakeDir(fsys, vfs.Parent(to)); err != nil {
+	if err := vfs.MakeDir(fsys, vfs.Parent(to)); err != nil {
 		return err
 	}
 	if err := vfs.RenameLocked(fsys, lock, dir, to); err != nil {

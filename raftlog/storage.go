@@ -92,7 +92,7 @@ func (s *storage) open(o *Options, id identity, h host) error {
 }
 
 func (s *storage) openFiles(o *Options, id identity, h host) (err error) {
-	if err := smallfile.MakeDir(o.FS, path.Join(o.Dir, logDir)); err != nil {
+	if err := vfs.MakeDir(o.FS, path.Join(o.Dir, logDir)); err != nil {
 		return err
 	}
 	if s.log, err = openLog(o, id, h.damaged); err != nil {

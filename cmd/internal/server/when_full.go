@@ -49,27 +49,11 @@ func keepsUnread(dir string) (bool, error) {
 		_, err := os.Stat(name)
 		return err == nil, nil
 	}
-	if err := makeDurableDir(vfs.OS(), filepath.ToSlash(dir)); err != nil {
+	if err := vfs.MakeDir(vfs.OS(), filepath.ToSlash(dir)); err != nil {
 		return false, err
 	}
 	if err := vfs.WriteNew(name, []byte(keepUnreadText), 0o644); err != nil && !errors.Is(err, fs.ErrExist) {
 		return false, err
 	}
 	return true, vfs.OS().SyncDir(filepath.ToSlash(dir))
-}
-
-// makeDurableDir creates dir and those above it that are missing, so that a power cut cannot take them away. The member
-// does that only for the directories that it creates itself.
-func makeDurableDir(fsys vfs.FS, dir string) error {
-	parent := vfs.Parent(dir)
-	if _, err := fsys.Stat(dir); !errors.Is(err, fs.ErrNotExist) || parent == dir {
-		return err
-	}
-	if err := makeDurableDir(fsys, parent); err != nil {
-		return err
-	}
-	if err := fsys.MkdirAll(dir); err != nil {
-		return err
-	}
-	return fsys.SyncDir(parent)
 }

@@ -46,7 +46,7 @@ func TestOnlyNewDataKeepsUnreadMessagesByDefault(t *testing.T) {
 func TestANewDataDirectoryOutlastsAPowerCut(t *testing.T) {
 	const dir = "/home/raftmq-data/n0"
 	disk := vfs.NewMem()
-	if err := makeDurableDir(disk, dir); err != nil {
+	if err := vfs.MakeDir(disk, dir); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := disk.CrashClone(nil).Stat(dir); err != nil {

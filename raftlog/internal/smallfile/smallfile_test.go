@@ -14,7 +14,7 @@ func TestAFileIsOldOrNew(t *testing.T) {
 	seen := map[string]int{}
 	for step, ended := int64(0), false; !ended; step++ {
 		fsys := vfs.NewMem()
-		if err := errors.Join(MakeDir(fsys, "a/b"), Write(fsys, "a/b/file", []byte("old"))); err != nil {
+		if err := errors.Join(vfs.MakeDir(fsys, "a/b"), Write(fsys, "a/b/file", []byte("old"))); err != nil {
 			t.Fatal(err)
 		}
 		left := fsys
