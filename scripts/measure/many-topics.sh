@@ -12,7 +12,7 @@ topics=${1:-5000} port=${PORT:-25600}
 # shellcheck source=scripts/measure/members.sh
 . scripts/measure/members.sh
 
-# mixed FLAG…: runs the mixed workload. A change of leaders during its set-up ends it, so it gets a second attempt.
+# mixed FLAG…: runs the mixed workload. On a busy machine its set-up can time out at the catalog, so it gets a second attempt.
 mixed() {
   local run=(bench mixed --topics "$topics" --consumers 1 --warmup 0s "$@")
   "${run[@]}" >/dev/null || "${run[@]}" >/dev/null
