@@ -33,6 +33,9 @@ type imageRepair struct {
 	rate   int64                                                                                          // how many bytes a second are read for their own sake; 0: none
 	notify func(Notice)
 	logger hclog.Logger
+
+	newReplay   func() Replay              // nil: snapshots are not rebuilt
+	nextRebuild map[offset.Index]time.Time // the earliest time for another attempt after a failure
 }
 
 // run reads the images at the start, with every pass of the scrub, and as soon as one turns out damaged, and replaces what is damaged by
@@ -97,6 +100,14 @@ func (r *imageRepair) repair(ctx context.Context, index offset.Index) error {
 		return ctx.Err()
 	}
 	from, err := r.fetch(ctx, index)
+	if err != nil && !errors.Is(err, errInstalling) && r.newReplay != nil {
+		failure := r.rebuild(ctx, index)
+		if failure == nil {
+			r.logger.Warn("snapshot rebuilt from the log", "index", index, "damage", damage)
+			return nil
+		}
+		err = errors.Join(err, failure)
+	}
 	if err != nil {
 		return errors.Join(damage, err)
 	}

@@ -86,6 +86,8 @@ type Options struct {
 	AfterRecovery func() (subs []byte, count int)
 
 	Applier Applier
+	// NewReplay, if set, lets the member rebuild a snapshot that no other member can provide.
+	NewReplay func() Replay
 	// OnStream serves a stream that another member opened with OpenStream. It owns conn.
 	OnStream func(from ServerID, conn net.Conn)
 	// OnGuest serves a stream that a member of another group opened with DialGuest. conn is closed when it returns.

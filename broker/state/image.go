@@ -119,12 +119,17 @@ func (d *database) writeImage(w io.Writer, index offset.Index) (digest [sha256.S
 func (m *machine) digest() [sha256.Size]byte { return digestOf(m.meta.applied, m.records()) }
 
 func digestOf(index offset.Index, records []record) [sha256.Size]byte {
-	e := newImageEncoder(io.Discard, index)
+	digest, _ := encodeImage(io.Discard, index, records) // io.Discard takes everything
+	return digest
+}
+
+// encodeImage writes sorted records as the snapshot at index.
+func encodeImage(w io.Writer, index offset.Index, records []record) (digest [sha256.Size]byte, err error) {
+	e := newImageEncoder(w, index)
 	for _, rec := range records {
 		e.record(rec)
 	}
-	digest, _ := e.finish() // io.Discard takes everything
-	return digest
+	return e.finish()
 }
 
 // readImage reads an image to its end, which src may refuse with an error of its own, and verifies all of it. Errors are errImage and those

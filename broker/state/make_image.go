@@ -8,7 +8,7 @@ import (
 )
 
 // makeImage copies the database, which stands at the boundary index, to an image. A member can do without it, if need be for lack of space: raftlog
-// gets it from another one before the log begins there.
+// gets it from another one, or rebuilds it from the log, before the log begins there.
 func (s *State) makeImage(index offset.Index) {
 	digest, err := s.copyImage(index)
 	if err != nil {

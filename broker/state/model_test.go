@@ -1,6 +1,8 @@
 package state
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -482,6 +484,11 @@ func (r *run) sameElsewhere(t *rapid.T) {
 			t.Fatalf("from image %d: another state, %v", index, err)
 		}
 		store.Close()
+		replay, rebuilt := NewReplay(), &bytes.Buffer{}
+		err = errors.Join(replay.Image(index, newReader(image)), r.m.replay(replay, index), replay.WriteSnapshot(rebuilt))
+		if err != nil || !bytes.HasSuffix(rebuilt.Bytes(), want[:]) {
+			t.Fatalf("a snapshot that is rebuilt from snapshot %d has another digest, %v", index, err)
+		}
 	}
 	if r.m.host.log.FirstIndex() == 1 {
 		r.m.kill()

@@ -73,6 +73,12 @@ func (r *Replay) apply(at offset.Physical, e commitlog.Entry) (results []raftlog
 	return results, err
 }
 
+// WriteSnapshot implements raftlog.Replay.
+func (r *Replay) WriteSnapshot(w io.Writer) error {
+	_, err := encodeImage(w, r.machine.meta.applied, r.machine.records())
+	return err
+}
+
 // Topics lists the topics that exist at the end, by name, with the messages that the log has for them.
 func (r *Replay) Topics() []TopicContent {
 	messages := map[uint32]int64{}

@@ -99,6 +99,14 @@ func (c *cluster) sendBytes(g *simcluster.Group, size int) {
 	}
 }
 
+// sendIntervals sends one interval a second, so that each ends in a snapshot point.
+func (c *cluster) sendIntervals(g *simcluster.Group, count int) {
+	for range count {
+		c.sendBytes(g, interval)
+		c.Pass(time.Second)
+	}
+}
+
 // fill sends until no broker group has accepted a message for 20 s, and returns the last error of each.
 func (c *cluster) fill(delayLevel int) []error {
 	last := make([]error, len(c.Groups))

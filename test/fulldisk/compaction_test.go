@@ -31,10 +31,7 @@ func TestCompactionPassesManyIntervalsOfDistinctKeys(t *testing.T) {
 	simulate(t, oneMember, func(c *cluster) {
 		keys := c.writeTable(56, 12, 1<<30)
 		g := c.Groups[0]
-		for range 64 * mib / interval {
-			c.sendBytes(g, interval)
-			c.Pass(time.Second)
-		}
+		c.sendIntervals(g, 64*mib/interval)
 		if kept := g.State().Survivors().TopicCount(g.State().Topic(table).ID); kept != int64(keys) {
 			c.T.Errorf("%d of %d keys are left", kept, keys)
 		}

@@ -18,6 +18,11 @@ var compactionMutants = []mutant{
 		pkg: "test/tier", test: "TestRetentionOfACompactedTopicLeavesTheLastValues",
 	},
 	{
+		name: "snapshot-not-rebuilt", what: "the log before a snapshot that no member has is never deleted",
+		file: "raftlog/imagerepair.go", is: "r.newReplay != nil {", becomes: "r.newReplay != nil && index == 0 {",
+		pkg: "test/fulldisk", test: "TestRetentionPassesSnapshotsThatNoMemberHas",
+	},
+	{
 		name: "sends-take-room-of-copies", what: "sends between two checks of the disk leave no room for the copies of survivors",
 		file: "broker/internal/retention/front.go", is: "FreeKnown: known", becomes: "FreeKnown: false",
 		pkg: "test/tier", test: "TestCompactionFreesAFullDisk",
