@@ -135,12 +135,15 @@ func (e *engine) Following(a *raft.AppendEntriesRequest, entriesMax, bytesMax in
 	}
 	after := a.Entries[len(a.Entries)-1].Index
 	last := min(in.raft.LastIndex(), after+uint64(entriesMax))
-	for index, size := after+1, 0; index <= last && size < bytesMax; index++ {
-		entry, err := in.log.Entry(offset.Index(index))
+	for size := 0; after < last && size < bytesMax; {
+		run, err := in.log.Entries(offset.Index(after+1), offset.Index(last), int64(bytesMax-size))
 		if err != nil {
 			break // Raft gets the same error when it reaches this entry
 		}
-		entries, size = append(entries, new(raftEntry(entry))), size+len(entry.Data)
+		for _, entry := range run {
+			entries, size = append(entries, new(raftEntry(entry))), size+commitlog.RecordHeaderSize+len(entry.Data)
+		}
+		after += uint64(len(run))
 	}
 	if !in.leads() || in.raft.CurrentTerm() != a.Term {
 		return nil

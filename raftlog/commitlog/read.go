@@ -167,15 +167,20 @@ func (l *Log) findIndex(index offset.Index) (found, error) {
 	return withPlaces(l, func() (found, error) {
 		l.mu.RLock()
 		defer l.mu.RUnlock()
-		if index < l.first.index || index >= l.next.index {
-			return found{}, ErrNotFound
-		}
-		seg := l.segmentOfIndexLocked(index)
-		if err := l.awakeLocked(seg); err != nil {
-			return found{}, err
-		}
-		return l.takeLocked(seg, int(index-seg.first.index)), nil
+		return l.findIndexLocked(index)
 	})
+}
+
+// findIndexLocked is one attempt of findIndex. It needs mu.
+func (l *Log) findIndexLocked(index offset.Index) (found, error) {
+	if index < l.first.index || index >= l.next.index {
+		return found{}, ErrNotFound
+	}
+	seg := l.segmentOfIndexLocked(index)
+	if err := l.awakeLocked(seg); err != nil {
+		return found{}, err
+	}
+	return l.takeLocked(seg, int(index-seg.first.index)), nil
 }
 
 // takeLocked returns the n-th record of seg, which is awake. It needs mu.
@@ -191,6 +196,11 @@ func (l *Log) readEntry(f found) (Entry, error) {
 	if err != nil {
 		return Entry{}, err
 	}
+	return l.checkRecord(f, b)
+}
+
+// checkRecord decodes and verifies b, the bytes of the record of f.
+func (l *Log) checkRecord(f found, b []byte) (Entry, error) {
 	h, err := l.checkHeader(f, b)
 	if err != nil {
 		return Entry{}, err

@@ -2,7 +2,6 @@ package wire
 
 import (
 	"bufio"
-	"bytes"
 	"crypto/tls"
 	"errors"
 	"net"
@@ -17,8 +16,9 @@ const (
 	progressTimeout = 10 * time.Second // a frame that was begun, or an answer that is owed
 	slowestLink     = 128 << 10        // bytes a second: a large frame may take so much longer
 	linkBuffer      = 64 << 10
-	copyBelow       = 32 << 10 // data up to this size is copied behind its header instead of written from where it lies
-	smallPiece      = 4 << 10  // pieces below this mean size are joined, because TLS makes a system call for each
+	copyBelow       = 32 << 10  // data up to this size is copied behind its header instead of written from where it lies
+	smallPiece      = 4 << 10   // pieces below this mean size are joined, because TLS makes a system call for each
+	joinedMax       = 256 << 10 // of one write of joined pieces
 )
 
 // link is one authenticated connection to another member. One goroutine reads and one writes.
@@ -106,20 +106,30 @@ func progressDeadline(dataBytes int) time.Time {
 // sendWithData writes a frame's head and then the pieces of its data, without copying large ones.
 func (l *link) sendWithData(head []byte, pieces net.Buffers, dataBytes int) error {
 	l.SetWriteDeadline(progressDeadline(dataBytes))
-	if dataBytes > copyBelow && dataBytes/len(pieces) < smallPiece {
-		pieces = net.Buffers{bytes.Join(pieces, nil)}
-	}
-	if dataBytes <= copyBelow {
-		for _, p := range pieces {
-			head = append(head, p...)
-		}
-		l.head = head[:0]
-		_, err := l.Write(head)
-		return err
+	if dataBytes <= copyBelow || dataBytes/len(pieces) < smallPiece {
+		return l.sendJoined(head, pieces)
 	}
 	l.head = head[:0]
 	all := append(net.Buffers{head}, pieces...)
 	_, err := all.WriteTo(l.Conn)
+	return err
+}
+
+// sendJoined copies pieces behind head, and writes that buffer whenever it has joinedMax bytes.
+func (l *link) sendJoined(head []byte, pieces net.Buffers) error {
+	for _, p := range pieces {
+		for len(head)+len(p) > joinedMax {
+			fits := max(joinedMax-len(head), 0)
+			head, p = append(head, p[:fits]...), p[fits:]
+			if _, err := l.Write(head); err != nil {
+				return err
+			}
+			head = head[:0]
+		}
+		head = append(head, p...)
+	}
+	l.head = head[:0]
+	_, err := l.Write(head)
 	return err
 }
 
