@@ -2,6 +2,9 @@ package stats
 
 import (
 	"cmp"
+	"iter"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -135,6 +138,24 @@ func (c *collector) topicName(id uint32) string {
 	return ""
 }
 
+// inLabelOrder yields the keys whose topic exists, with its name, by consumer group and topic. The registry sorts all
+// series by their labels, which costs little if they arrive in that order.
+func (c *collector) inLabelOrder(keys iter.Seq[GroupTopic]) iter.Seq2[GroupTopic, string] {
+	sorted := slices.SortedFunc(keys, func(a, b GroupTopic) int {
+		if a.Group != b.Group {
+			return strings.Compare(a.Group, b.Group)
+		}
+		return strings.Compare(c.topicName(a.Topic), c.topicName(b.Topic))
+	})
+	return func(yield func(GroupTopic, string) bool) {
+		for _, r := range sorted {
+			if topic := c.topicName(r.Topic); topic != "" && !yield(r, topic) {
+				return
+			}
+		}
+	}
+}
+
 // output sends metric values to Prometheus during one scrape.
 type output struct {
 	descs map[*metric.Info]*prometheus.Desc
@@ -213,11 +234,11 @@ func (c *collector) collectTraffic(out output) {
 	if n := t.In.Others.count(); n.requests > 0 {
 		out.topic(othersLabel, n)
 	}
-	t.Out.each(func(r GroupTopic, delivered *Counter) {
-		if topic := c.topicName(r.Topic); topic != "" {
-			out.consumer(r.Group, topic, delivered.count())
-		}
-	})
+	delivered := map[GroupTopic]count{}
+	t.Out.each(func(r GroupTopic, counter *Counter) { delivered[r] = counter.count() })
+	for r, topic := range c.inLabelOrder(maps.Keys(delivered)) {
+		out.consumer(r.Group, topic, delivered[r])
+	}
 	if n := t.Out.Others.count(); n.requests > 0 {
 		out.consumer(othersLabel, othersLabel, n)
 	}
@@ -241,20 +262,18 @@ func (o output) consumer(group, topic string, delivered count) {
 
 func (c *collector) collectLags(out output) {
 	now, rest, anyRest := c.sources.Now(), Lag{}, false
-	clients := map[string]int{}
-	for r, lag := range c.sources.Lags() {
-		topic := c.topicName(r.Topic)
-		switch {
-		case topic == "":
-		case c.counts.Traffic.Out.Get(r) == nil:
+	lags, lastGroup := c.sources.Lags(), ""
+	for r, topic := range c.inLabelOrder(maps.Keys(lags)) {
+		lag := lags[r]
+		if c.counts.Traffic.Out.Get(r) == nil {
 			rest, anyRest = rest.Plus(lag), true
-		default:
-			out.lag(r.Group, topic, lag, now)
-			clients[r.Group] = lag.Clients
+			continue
 		}
-	}
-	for group, n := range clients {
-		out.put(metricConsumers, float64(n), group)
+		out.lag(r.Group, topic, lag, now)
+		if r.Group != lastGroup {
+			out.put(metricConsumers, float64(lag.Clients), r.Group)
+			lastGroup = r.Group
+		}
 	}
 	if anyRest {
 		out.lag(othersLabel, othersLabel, rest, now)
@@ -264,8 +283,8 @@ func (c *collector) collectLags(out output) {
 func (o output) lag(group, topic string, lag Lag, now time.Time) {
 	o.put(metricConsumerLag, float64(lag.Messages), group, topic)
 	o.put(metricInFlight, float64(lag.InFlight), group, topic)
-	o.put(metricBacklog, float64(lag.Split.Ready), group, topic, "ready")
 	o.put(metricBacklog, float64(lag.Split.InFlight), group, topic, "in_flight")
+	o.put(metricBacklog, float64(lag.Split.Ready), group, topic, "ready")
 	o.put(metricBacklog, float64(lag.Split.Retrying), group, topic, "retrying")
 	o.put(metricConsumerLagAge, lag.Age(now).Seconds(), group, topic)
 }
