@@ -19,7 +19,7 @@ copy() { cp -r --sparse=always "$1" "$work/copy" && sync -f "$work/copy"; } # wi
 # rebuild NODE INDEX: starts a member, and returns when it has applied that entry.
 rebuild() {
   dev start "$1"
-  until dev status | awk -v node="$1" -v index_="$2" '$1 == node && $11 + 0 >= index_ { done = 1 } END { exit !done }'; do sleep 0.2; done
+  until dev status | awk -v node="$1" -v index_="$2" '$1 == node && $11 + 0 >= index_ { done = 1 } END { exit !done }'; do sleep 0.5; done
 }
 
 # under_sends COMMAND…: prints the seconds that it takes, and the p99 of the sends meanwhile in ms.
