@@ -50,6 +50,8 @@ type imageWriter struct {
 	size  int64
 	buf   []byte
 	err   error
+
+	history *confHistory // has the configuration at index
 }
 
 // create starts an image in a temporary directory.
@@ -66,7 +68,7 @@ func (s *imageStore) create(index offset.Index) (*imageWriter, error) {
 		vfs.Discard(s.fs, tmp) // else the next start does
 		return nil, err
 	}
-	return &imageWriter{store: s, index: index, tmp: tmp, file: f, sum: sha256.New()}, nil
+	return &imageWriter{store: s, index: index, tmp: tmp, file: f, sum: sha256.New(), history: s.history}, nil
 }
 
 func (w *imageWriter) Write(b []byte) (int, error) {
@@ -137,7 +139,7 @@ func (w *imageWriter) describe(log *commitlog.Log) (*imageMeta, error) {
 	if err != nil {
 		return nil, err
 	}
-	members, ok := w.store.history.at(w.index)
+	members, ok := w.history.at(w.index)
 	if !ok {
 		return nil, fmt.Errorf("no configuration is known at index %d", w.index)
 	}

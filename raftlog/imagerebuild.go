@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/vfs"
 )
@@ -23,91 +25,128 @@ type Replay interface {
 // times as long as it took.
 const rebuildPauseFactor = 5
 
-// rebuild derives the snapshot at index, a committed snapshot point, from an earlier snapshot and the log. Disks of the
-// same size fill up together, so all members may have failed to write it, and none could delete the log before it.
-func (r *imageRepair) rebuild(ctx context.Context, index offset.Index) error {
+// snapshotRebuilder derives a snapshot from an earlier one and the log. Disks of the same size fill up together, so all
+// members may have failed to write a snapshot, and none could delete the log before it.
+type snapshotRebuilder struct {
+	store     *storage
+	newReplay func() Replay
+
+	retryAt     map[offset.Index]time.Time // of the snapshots whose rebuild has just failed
+	madeRoomFor offset.Index               // the last snapshot for which another was removed
+}
+
+// newSnapshotRebuilder returns nil if newReplay is nil.
+func newSnapshotRebuilder(store *storage, newReplay func() Replay) *snapshotRebuilder {
+	if newReplay == nil {
+		return nil
+	}
+	return &snapshotRebuilder{store: store, newReplay: newReplay, retryAt: map[offset.Index]time.Time{}}
+}
+
+// rebuild publishes the snapshot at index, a committed snapshot point. Calls must not overlap.
+func (b *snapshotRebuilder) rebuild(ctx context.Context, index offset.Index, blocksRetention bool) error {
 	began := time.Now()
-	maps.DeleteFunc(r.nextRebuild, func(_ offset.Index, at time.Time) bool { return !began.Before(at) })
-	if _, postponed := r.nextRebuild[index]; postponed {
+	maps.DeleteFunc(b.retryAt, func(_ offset.Index, at time.Time) bool { return !began.Before(at) })
+	if _, postponed := b.retryAt[index]; postponed {
 		return errors.New("its rebuild is postponed after a failure")
 	}
-	if !r.store.installing.TryLock() {
+	if !b.store.installing.TryLock() {
 		return errInstalling
 	}
-	defer r.store.installing.Unlock()
-	replay, images := r.newReplay(), r.store.images
-	err := r.store.replayThrough(ctx, replay, index)
+	defer b.store.installing.Unlock()
+	r := &logReplay{store: b.store, state: b.newReplay()}
+	err := r.runThrough(ctx, index)
 	if err == nil {
-		err = images.write(replay, index)
+		err = r.publish()
 	}
-	if vfs.IsFull(err) && index == r.wanted() && images.removeOneAfter(index) {
-		err = images.write(replay, index)
+	if vfs.IsFull(err) && blocksRetention && b.makeRoom(index) {
+		err = r.publish()
 	}
 	if err != nil {
-		r.nextRebuild[index] = time.Now().Add(rebuildPauseFactor * time.Since(began))
+		b.retryAt[index] = time.Now().Add(rebuildPauseFactor * time.Since(began))
 	}
 	return err
 }
 
-// removeOneAfter makes room for the snapshot at index, without which nothing else can be deleted, and reports whether
-// it has. It removes the next snapshot, which can be rebuilt in its turn, but not the newest, which a start may need.
-func (s *imageStore) removeOneAfter(index offset.Index) bool {
-	all := s.list()
-	next, _ := slices.BinarySearch(all, index+1)
-	return next < len(all)-1 && s.removeWhere(func(i offset.Index) bool { return i == all[next] }) == nil
+// makeRoom removes a later snapshot, which can be rebuilt in its turn, and reports whether it has. It takes the second
+// newest: a start may need the newest, and retention reaches the others sooner. It does so once for each index, because
+// something else may keep taking the room.
+func (b *snapshotRebuilder) makeRoom(index offset.Index) bool {
+	all := b.store.images.list()
+	if b.madeRoomFor == index || len(all) < 2 || all[len(all)-2] <= index {
+		return false
+	}
+	b.madeRoomFor = index
+	return b.store.images.removeWhere(func(i offset.Index) bool { return i == all[len(all)-2] }) == nil
 }
 
-// write publishes the state of replay as the snapshot at index.
-func (s *imageStore) write(replay Replay, index offset.Index) error {
-	w, err := s.create(index)
+// logReplay is the state and the configuration after the entry at index.
+type logReplay struct {
+	store   *storage
+	index   offset.Index
+	state   Replay
+	members configuration
+}
+
+// runThrough brings a new logReplay to the entry at last.
+func (r *logReplay) runThrough(ctx context.Context, last offset.Index) error {
+	err := r.loadSnapshotBefore(last)
+	for err == nil && r.index < last {
+		err = errors.Join(r.applyNext(), ctx.Err())
+	}
+	return err
+}
+
+// loadSnapshotBefore loads the newest intact snapshot before index that the log continues. None is needed while the log
+// has its first entry.
+func (r *logReplay) loadSnapshotBefore(index offset.Index) error {
+	first, images := r.store.log.FirstIndex(), r.store.images
+	for _, base := range slices.Backward(images.list()) {
+		if base < first || base >= index || images.verify(base, io.Discard) != nil {
+			continue
+		}
+		image, err := images.open(base)
+		if err != nil {
+			return err
+		}
+		r.index, r.members = base, image.meta.configuration
+		return errors.Join(r.state.Image(base, image), image.Close())
+	}
+	if first != 1 {
+		return errors.New("there is no earlier snapshot to rebuild it from")
+	}
+	return nil
+}
+
+func (r *logReplay) applyNext() error {
+	r.index++
+	e, err := r.store.log.Entry(r.index)
 	if err != nil {
 		return err
 	}
-	if err := replay.WriteSnapshot(w); err != nil {
+	if raft.LogType(e.Type) == raft.LogConfiguration {
+		c, err := decodeConfiguration(e.Data)
+		if err != nil {
+			return err
+		}
+		r.members = configuration{Index: e.Index, Servers: c.Servers}
+	}
+	at, err := r.store.log.DataPosition(r.index)
+	if err != nil {
+		return err
+	}
+	return r.state.Entry(at, e)
+}
+
+func (r *logReplay) publish() error {
+	w, err := r.store.images.create(r.index)
+	if err != nil {
+		return err
+	}
+	w.history = &confHistory{known: []configuration{r.members}} // the member's own may not reach back so far
+	if err := r.state.WriteSnapshot(w); err != nil {
 		w.Abort()
 		return err
 	}
 	return w.Commit()
-}
-
-// replayThrough brings a new Replay to the state after the entry at last.
-func (s *storage) replayThrough(ctx context.Context, replay Replay, last offset.Index) error {
-	base, err := s.loadSnapshotBefore(replay, last)
-	if err != nil {
-		return err
-	}
-	for index := base + 1; index <= last && ctx.Err() == nil; index++ {
-		e, err := s.log.Entry(index)
-		if err != nil {
-			return err
-		}
-		at, err := s.log.DataPosition(index)
-		if err != nil {
-			return err
-		}
-		if err := replay.Entry(at, e); err != nil {
-			return err
-		}
-	}
-	return ctx.Err()
-}
-
-// loadSnapshotBefore gives replay the newest intact snapshot before index that the log continues, and returns its
-// index. Without one, it returns 0 if the log still has its first entry.
-func (s *storage) loadSnapshotBefore(replay Replay, index offset.Index) (offset.Index, error) {
-	first := s.log.FirstIndex()
-	for _, base := range slices.Backward(s.images.list()) {
-		if base < first || base >= index || s.images.verify(base, io.Discard) != nil {
-			continue
-		}
-		image, err := s.images.open(base)
-		if err != nil {
-			return 0, err
-		}
-		return base, errors.Join(replay.Image(base, image), image.Close())
-	}
-	if first != 1 {
-		return 0, errors.New("there is no earlier snapshot to rebuild it from")
-	}
-	return 0, nil
 }

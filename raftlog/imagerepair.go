@@ -34,8 +34,7 @@ type imageRepair struct {
 	notify func(Notice)
 	logger hclog.Logger
 
-	newReplay   func() Replay              // nil: snapshots are not rebuilt
-	nextRebuild map[offset.Index]time.Time // the earliest time for another attempt after a failure
+	rebuilder *snapshotRebuilder // nil: snapshots are only copied
 }
 
 // run reads the images at the start, with every pass of the scrub, and as soon as one turns out damaged, and replaces what is damaged by
@@ -100,8 +99,8 @@ func (r *imageRepair) repair(ctx context.Context, index offset.Index) error {
 		return ctx.Err()
 	}
 	from, err := r.fetch(ctx, index)
-	if err != nil && !errors.Is(err, errInstalling) && r.newReplay != nil {
-		failure := r.rebuild(ctx, index)
+	if err != nil && !errors.Is(err, errInstalling) && r.rebuilder != nil {
+		failure := r.rebuilder.rebuild(ctx, index, index == r.wanted())
 		if failure == nil {
 			r.logger.Warn("snapshot rebuilt from the log", "index", index, "damage", damage)
 			return nil

@@ -3,6 +3,7 @@ package fulldisk
 import (
 	"bytes"
 	"io"
+	"path"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -75,13 +76,52 @@ func TestRetentionPassesSnapshotsThatNoMemberHas(t *testing.T) {
 	}
 }
 
+// startWithoutSnapshots starts one member, and sends intervals whose snapshots it cannot write.
+func (c *cluster) startWithoutSnapshots(intervals int) *simcluster.Group {
+	c.start(64)
+	defer failSnapshots(c.Nodes)()
+	c.sendIntervals(c.Groups[0], intervals)
+	return c.Groups[0]
+}
+
+// A member removes its file of past configurations if its disk is too full to update it.
+func TestASnapshotIsRebuiltAfterItsConfigurationIsForgotten(t *testing.T) {
+	simulate(t, oneMember, func(c *cluster) {
+		g := c.startWithoutSnapshots(8)
+		m := g.Members[0]
+		m.Node.Stop()
+		m.Recover() // which changes the configuration
+		m.Node.Boot()
+		c.sendIntervals(g, 6)
+		m.Node.Stop()
+		c.Must(m.Node.Disk.Remove(path.Join(m.RaftOptions().Dir, "configurations")))
+		c.retentionBytes = 9 * interval
+		m.Node.Boot()
+		c.Pass(time.Minute)
+		c.awaitLogStart(m)
+	})
+}
+
+func TestARebuildThatKeepsFailingStopsRemovingSnapshots(t *testing.T) {
+	simulate(t, oneMember, func(c *cluster) {
+		g := c.startWithoutSnapshots(8)
+		c.sendIntervals(g, 6)
+		c.Pass(time.Minute)
+		before := g.Leader().Broker().Status().Raft.Images
+		defer failSnapshots(c.Nodes)()
+		c.retentionBytes = 9 * interval
+		c.Reload()
+		c.Pass(time.Minute)
+		// A checkpoint in the middle of the removals asks for one more start of the log.
+		if now := g.Leader().Broker().Status().Raft.Images; len(now) < len(before)-2 {
+			c.T.Errorf("got the snapshots %v, want all but two of %v", now, before)
+		}
+	})
+}
+
 func TestALaterSnapshotMakesRoomForARebuiltOne(t *testing.T) {
 	simulate(t, oneMember, func(c *cluster) {
-		c.start(64)
-		g := c.Groups[0]
-		allowSnapshots := failSnapshots(c.Nodes)
-		c.sendIntervals(g, 8)
-		allowSnapshots()
+		g := c.startWithoutSnapshots(8)
 		c.sendIntervals(g, 6)
 		var freed atomic.Bool
 		c.Nodes[0].Disk.AddHook(func(op *vfs.Op) error {

@@ -19,7 +19,7 @@ var compactionMutants = []mutant{
 	},
 	{
 		name: "snapshot-not-rebuilt", what: "the log before a snapshot that no member has is never deleted",
-		file: "raftlog/imagerepair.go", is: "r.newReplay != nil {", becomes: "r.newReplay != nil && index == 0 {",
+		file: "raftlog/imagerepair.go", is: "r.rebuilder != nil {", becomes: "r.rebuilder != nil && index == 0 {",
 		pkg: "test/fulldisk", test: "TestRetentionPassesSnapshotsThatNoMemberHas",
 	},
 	{
