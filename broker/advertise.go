@@ -14,7 +14,10 @@ import (
 // ids are translated as for any view. It is not replicated or stored, because a container's next start has another
 // port mapping.
 func (b *Broker) advertise(m *member, address string, done func()) error {
-	if len(m.node.Status().Members) > 1 || len(m.config.ClientViews[m.config.Node]) > 0 || m.config.FloatingAddress.IsValid() {
+	b.reloading.Lock()
+	hasViews := len(b.configuredViews) > 0
+	b.reloading.Unlock()
+	if len(m.node.Status().Members) > 1 || hasViews || m.config.FloatingAddress.IsValid() {
 		return rpc.Refuse(rpc.ErrNoPermission, "only a single broker without client views can change its address while it runs: "+
 			"set brokerIP1 and listenPort in broker.conf, client in the cluster file, or --advertise of raftmq server, and restart it")
 	}

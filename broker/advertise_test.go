@@ -49,6 +49,12 @@ func TestASingleBrokerChangesItsAdvertisedAddress(t *testing.T) {
 			{"brokerIP1=\nlistenPort=", protocol.Success, "10.0.0.1:10911"},
 		} {
 			g.configure(0, step.text, step.code)
+			b := g.members[0].broker
+			unchanged := b.options
+			unchanged.ClientViews = map[string]map[string]string{unchanged.Node: {}}
+			if err := b.Reload(unchanged); err != nil || b.live.Load().ClientAddress() != step.route {
+				t.Errorf("after %q and a reload the address is %s, %v; want %s", step.text, b.live.Load().ClientAddress(), err, step.route)
+			}
 			route, err := asker.RefreshRoute(ctx, "T")
 			if err != nil {
 				t.Fatal(err)

@@ -265,7 +265,7 @@ type TransactionTiming struct {
 
 // Reload applies the options that can change while the broker runs: AutoCreateGroup, FollowerReads, HotBytes, MessageBytesMax, AdminAllow, DedupWindow,
 // Retention, RetentionUndo, RetentionBytes, DiskFreeMin, KeepUnread, DeleteAt, FeatureLevelMax, BrokerHosts, NameServers if there are any, and,
-// for the same Catalog.Group, all of Catalog but its Secret. It also learns the other members' Advertised and ClientViews.
+// for the same Catalog.Group, all of Catalog but its Secret. It also learns ClientViews, and the other members' Advertised.
 // It ignores the other fields of o. If it returns an error, nothing has changed.
 func (b *Broker) Reload(o Options) error {
 	b.reloading.Lock()
@@ -285,6 +285,10 @@ func (b *Broker) Reload(o Options) error {
 	}
 	next.Advertised = withOthers(b.live.Load().Advertised, o.Advertised, next.Node)
 	next.ClientViews = withOthers(b.live.Load().ClientViews, o.ClientViews, next.Node)
+	hasNewViews := b.changesOwnViews(&o)
+	if hasNewViews {
+		next.ClientViews[next.Node] = o.ClientViews[next.Node]
+	}
 	next.EnsureDefaults()
 	if err := next.Validate(); err != nil {
 		return err
@@ -297,11 +301,28 @@ func (b *Broker) Reload(o Options) error {
 	before := b.live.Swap(after)
 	b.dispatcher.SetAdminNetworks(admin)
 	b.dispatcher.AdminLogin.Store(o.AdminLogin)
+	if hasNewViews {
+		b.configuredViews = o.ClientViews[next.Node]
+	}
+	if !maps.EqualFunc(before.ClientViews, after.ClientViews, maps.Equal) {
+		b.viewsChanged.Ring()
+	}
 	if m := b.member.Load(); m != nil {
 		m.events.RecordReload(before, after)
 		m.registrar.Reloaded()
+		if hasNewViews {
+			m.registrar.AddressChanged()
+		}
 	}
 	return nil
+}
+
+// changesOwnViews reports whether o gives this member other client views. Those that come with a new address wait for
+// the restart that the address needs. It needs b.reloading.
+func (b *Broker) changesOwnViews(o *Options) bool {
+	self := b.options.Node
+	views, told := o.ClientViews[self]
+	return told && o.Advertised[self] == b.options.Advertised[self] && !maps.Equal(views, b.configuredViews)
 }
 
 // withOthers returns known with the entries of told, but keeps a known entry of the member self.

@@ -66,7 +66,7 @@ first broker group, and the other members' ports keep their distance from it. NE
 				return command.Usagef("--client-view: %w", err)
 			}
 			return f.run(cmd, layout.Command{AddNode: node}, func(_ *session, status *layout.Status) error {
-				if err := confirmViews(cmd, node, status); err != nil {
+				if err := confirmViews(node, status); err != nil {
 					return err
 				}
 				printNodes(cmd.OutOrStdout(), status.Nodes)
@@ -87,7 +87,7 @@ first broker group, and the other members' ports keep their distance from it. NE
 }
 
 // confirmViews returns an error if the catalog's leader has ignored the client views of a node.
-func confirmViews(cmd *cobra.Command, asked *layout.Node, status *layout.Status) error {
+func confirmViews(asked *layout.Node, status *layout.Status) error {
 	for _, n := range status.Nodes {
 		if n.Name != asked.Name || asked.Views == "" {
 			continue
@@ -96,9 +96,6 @@ func confirmViews(cmd *cobra.Command, asked *layout.Node, status *layout.Status)
 			if n.Views[network] != address {
 				return fmt.Errorf("%s has no client views: --client-view needs release 0.8 on all nodes; run the command again after the upgrade", n.Name)
 			}
-		}
-		if len(n.Groups) > 0 {
-			fmt.Fprintf(cmd.ErrOrStderr(), "the members that already run on %s get changed client views when the node restarts\n", n.Name)
 		}
 	}
 	return nil

@@ -42,7 +42,7 @@ func (p *process) reload(load func() (*config.Loaded, error), apply func(*config
 
 // reloadable are the settings that brokers take over while they run (broker.Broker.Reload), as they end.
 var reloadable = []string{
-	"bootstrap", "admin.require_login", "admin.stale_users_max",
+	"bootstrap", "admin.require_login", "admin.stale_users_max", "client_views",
 	"admin.allow", "group.auto_create", "topic.dedup_window", "read.from_followers", "read.hot_window", "limits.message_size",
 	"store.retention", "store.delete_within_hour", "store.delete_at",
 	"store.retention_undo", "store.retention_size", "store.disk_free_min", "store.when_full", "feature_level_max",
