@@ -141,7 +141,7 @@ func (e *engine) Following(a *raft.AppendEntriesRequest, entriesMax, bytesMax in
 			break // Raft gets the same error when it reaches this entry
 		}
 		for _, entry := range run {
-			entries, size = append(entries, new(raftEntry(entry))), size+commitlog.RecordHeaderSize+len(entry.Data)
+			entries, size = append(entries, new(raftEntry(entry))), size+len(entry.Data)
 		}
 		after += uint64(len(run))
 	}
