@@ -309,6 +309,14 @@ func TestEachPodCanHaveAnOutsideAddress(t *testing.T) {
 	})
 }
 
+func TestAPodLeavesItsServicesBeforeItStops(t *testing.T) {
+	const pause = "StatefulSet mq/spec/template/spec/containers/broker/lifecycle/preStop/sleep/seconds"
+	values := generated(t)
+	for version, want := range map[string]string{"1.29.9": "<nil>", "1.30.2-eks-1": "5", "1.34.3": "5"} {
+		render(t, "-f", values, "--kube-version", version).expect(t, map[string]string{pause: want})
+	}
+}
+
 func TestTheJobsOfToolsThatRunHooks(t *testing.T) {
 	const prepare, always, later = "pre-upgrade,pre-rollback PreSync", "post-install,post-upgrade,post-rollback Sync", "post-upgrade,post-rollback Sync"
 	const earlier, explicit = "testdata/chart-0.8/nodes.yaml", "--set config.bootstrap=false"

@@ -50,6 +50,11 @@ spec:
         - {name: vip-{{ $g }}, containerPort: {{ add 10909 (mul 10 $g) }}}
         - {name: raft-{{ $g }}, containerPort: {{ add 40911 (mul 10 $g) }}}
         {{- end }}
+      {{- /* Releases of 0.8 have no nameServers, and may be rendered without the version of their Kubernetes. */}}
+      {{- if and .Values.nameServers (semverCompare ">=1.30-0" .Capabilities.KubeVersion.Version) }}
+      # SIGTERM closes the gRPC port. By then the Services must have dropped the pod, or its clients reconnect to it and fail.
+      lifecycle: {preStop: {sleep: {seconds: 5}}}
+      {{- end }}
       startupProbe: {httpGet: {path: /startupz, port: admin}, periodSeconds: 2, failureThreshold: 300} # recovery after a crash
       livenessProbe: {httpGet: {path: /healthz, port: admin}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
       readinessProbe: {httpGet: {path: "/readyz?{{ if .Values.standby }}standby{{ else }}pod{{ end }}", port: admin}, periodSeconds: 2, timeoutSeconds: 3, failureThreshold: 3}
