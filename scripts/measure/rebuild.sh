@@ -18,7 +18,7 @@ copy() { cp -r --sparse=always "$1" "$work/copy" && sync -f "$work/copy"; } # wi
 
 # rebuild NODE INDEX: starts a member, and returns when it has applied that entry.
 rebuild() {
-  dev start "$1"
+  dev start "$1" --timeout 1h
   until dev status | awk -v node="$1" -v index_="$2" '$1 == node && $11 + 0 >= index_ { done = 1 } END { exit !done }'; do sleep 0.5; done
 }
 
@@ -59,6 +59,7 @@ for round in $(seq "$rounds"); do
   sync
   copied=$(seconds copy "$source")
   megabytes=$(du -s --block-size=MB "$work/copy" | cut -d M -f 1)
+  sleep 30 # a disk can be slow for a while after the copy
   read -r _ before < <(under_sends sleep 10)
   read -r rebuilt during < <(under_sends rebuild "$lost" "$(of_leader 10)")
   echo "| $megabytes | $copied | $rebuilt | $before | $during |"
