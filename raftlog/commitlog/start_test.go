@@ -26,6 +26,7 @@ func TestAStartReadsLittle(t *testing.T) {
 			must(t, l.Append(next))
 			want = append(want, next...)
 			time.Sleep(markInterval)
+			synctest.Wait() // the keeper wakes at the same instant, and must finish before the next append or the kill
 		}
 		killed := m.KillClone()
 		must(t, l.Close())
