@@ -40,7 +40,7 @@ var procedures = []struct {
 	{(*manual).loseGroup, false, []string{"Restore a broker group 1"}},
 	{(*manual).deleteTopic, true, []string{"Restore a deleted topic 1", "Restore a deleted topic 2", "Restore a deleted topic 3", "Restore a deleted topic 4"}},
 	{(*manual).giveUpGroup, false, []string{"Give up a broker group that has no backup 1"}},
-	{(*manual).addNodeWithView, true, []string{"Clients in several networks 1"}},
+	{(*manual).addNodeWithView, true, []string{"Serve clients in several networks 1"}},
 	{(*manual).generateBalancer, true, []string{"HAProxy 1"}},
 }
 
@@ -393,7 +393,7 @@ func (m *manual) deleteTopic() {
 }
 
 func (m *manual) addNodeWithView() {
-	m.workstation.run(m.block("Clients in several networks 1", "10.0.0.13", production+"14")...) // n1 has moved to 13
+	m.workstation.run(m.block("Serve clients in several networks 1", "10.0.0.13", production+"14")...) // n1 has moved to 13
 	m.expect(m.workstation.run("raftmq node list -o json"), "192.168.1.13:20911", 1)
 	m.workstation.run("raftmq node remove n3") // it has no machine
 }
