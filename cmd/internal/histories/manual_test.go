@@ -38,7 +38,9 @@ var procedures = []struct {
 	{(*manual).restoreFiles, false, []string{"Restore the cluster from backup files 1"}},
 	{(*manual).restoreBucket, false, []string{"Restore the cluster from the bucket 1"}},
 	{(*manual).loseGroup, false, []string{"Restore a broker group 1"}},
-	{(*manual).deleteTopic, true, []string{"Restore a deleted topic 1", "Restore a deleted topic 2", "Restore a deleted topic 3", "Restore a deleted topic 4"}},
+	{(*manual).deleteTopic, true, []string{
+		"Restore a deleted topic 1", "Restore a deleted topic 2", "Restore a deleted topic 3", "Restore a deleted topic 4", "Restore a deleted topic 5",
+	}},
 	{(*manual).giveUpGroup, false, []string{"Give up a broker group that has no backup 1"}},
 	{(*manual).addNodeWithView, true, []string{"Serve clients in several networks 1"}},
 	{(*manual).generateBalancer, true, []string{"HAProxy 1"}},
@@ -171,13 +173,13 @@ func (m *manual) block(name string, replacements ...string) (lines []string) {
 	return lines
 }
 
-// follow runs a transcript and returns its standard output. The page shows what the whole manual prints, so only
-// -whole-manual compares or records that.
-func (m *manual) follow(s *shell, name string) (all string) {
+// follow runs a transcript, with the replacements of block, and returns its standard output. The page shows what the
+// whole manual prints, so only -whole-manual compares or records that.
+func (m *manual) follow(s *shell, name string, replacements ...string) (all string) {
 	m.T.Helper()
 	b := m.blocks[name]
 	var outputs []string
-	for i, line := range m.block(name) {
+	for i, line := range m.block(name, replacements...) {
 		all += s.run(line)
 		output := s.asOnThePage(s.screen.output())
 		outputs = append(outputs, output)
@@ -321,7 +323,7 @@ func (m *manual) loseMachine() {
 func (m *manual) loseMajority() {
 	m.prepare(1, 13)
 	m.prepare(2, 12)
-	m.nodes[0].run(m.block("Recover after losing a majority 1", "raft recover", "raft recover --yes")...)
+	m.follow(m.nodes[0], "Recover after losing a majority 1", "raft recover", "raft recover --yes")
 	m.start(1, 2)
 }
 
@@ -365,7 +367,7 @@ func (m *manual) giveUpGroup() {
 	m.orders -= strings.Count(m.workstation.run("raftmq topic consume orders --from first --until-end --broker RaftNode02"), "hello")
 	m.wipeGroup("RaftNode02")
 	m.Pass(30 * time.Second)
-	m.nodes[0].run(m.block("Give up a broker group that has no backup 1", "--force", "--force --yes")...)
+	m.follow(m.nodes[0], "Give up a broker group that has no backup 1", "--force", "--force --yes")
 }
 
 // The copy's file lacks two of the broker groups, and a further one is added after the deletion.
@@ -385,8 +387,9 @@ func (m *manual) deleteTopic() {
 	spare.adaptFile(true)
 	spare.awaitRefusal("the oldest is", "backup restore --from-bucket --read-only --at 1h -c cluster.hcl")
 	spare.awaitRefusal("in the past", "backup restore --from-bucket --read-only --at 2200-01-01 -c cluster.hcl")
-	spare.run(m.block("Restore a deleted topic 3", "TIME", at.Format(time.RFC3339))...)
-	m.follow(w, "Restore a deleted topic 4")
+	m.follow(spare, "Restore a deleted topic 3", "TIME", at.Format(time.RFC3339))
+	spare.run(m.block("Restore a deleted topic 4")...)
+	m.follow(w, "Restore a deleted topic 5")
 	spare.destroy()
 	m.expect(w.run("raftmq topic consume orders --group billing --from first --until-end"), "hello", m.orders-consumed)
 	w.run("raftmq tier status --strict")
