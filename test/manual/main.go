@@ -24,6 +24,8 @@ const (
 	sixOrders   = ` && raftmq topic produce orders -m "order 1015" --count 6`
 	consumed    = " && raftmq topic consume orders --group billing --from first --count 6"
 	keyedOrder  = ` && raftmq topic produce orders --key 4711 -m "order 4711"`
+	deadLetter  = ` && raftmq topic create %DLQ%billing --queues 1 && raftmq topic produce %DLQ%billing --key 1014 -m "order 1014" --property RETRY_TOPIC=orders`
+	twoReports  = " && for run in before after; do raftmq bench produce --rate 1000 --duration 5s -n 127.0.0.1:9876 --out $run.json || exit; done"
 	authority   = " && raftmq config init cluster.hcl --hosts 10.0.0.10 --tls"
 	archived    = ` && until raftmq tier status --topics | grep -q '^orders'; do sleep 1; done`
 	backedUp    = ` && until grep -rq '"restorable"' raftmq-dev/tier; do sleep 1; done`
@@ -37,7 +39,7 @@ var pages = map[string]string{
 	"README.md":                    devUp,
 	"docs/apply.md":                devUp,
 	"docs/backup.md":               devUp + " --tier" + createTopic + sixOrders + archived + backedUp,
-	"docs/bench.md":                devUp,
+	"docs/bench.md":                devUp + twoReports,
 	"docs/cluster.md":              devUp + createTopic,
 	"docs/compaction.md":           devUp,
 	"docs/failover.md":             devUp + createTopic,
@@ -48,7 +50,7 @@ var pages = map[string]string{
 	"docs/light-queues.md":         devUp + " && openssl rand -hex 16 >password && raftmq user create shop --password-file password",
 	"docs/lite-topics.md":          devUp,
 	"docs/login.md":                "",
-	"docs/messaging.md":            devUp + createTopic + sixOrders + consumed,
+	"docs/messaging.md":            devUp + createTopic + sixOrders + consumed + deadLetter,
 	"docs/migration.md":            devUp + " && " + oldCluster + createTopic + sixOrders,
 	"docs/monitoring.md":           devUp,
 	"docs/mqadmin.md":              devUp,

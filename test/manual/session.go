@@ -44,7 +44,7 @@ type session struct {
 	recording bool
 
 	dir     string
-	exports string // the page's export commands so far
+	exports string // declares the variables that the page has exported so far
 	program *program
 }
 
@@ -84,8 +84,7 @@ func (s *session) follow(ctx context.Context, c transcript.Command) (output stri
 	fmt.Println("$", c.Line)
 	switch {
 	case strings.HasPrefix(c.Line, "export "):
-		s.exports += c.Line + "\n"
-		return "", nil
+		return "", s.export(ctx, c.Line)
 	case strings.HasSuffix(c.Line, "OrderConsumer"):
 		return "", s.startProgram(ctx, c.Line)
 	case s.recording && showsState.MatchString(c.Line):
@@ -110,6 +109,14 @@ func (s *session) follow(ctx context.Context, c transcript.Command) (output stri
 			return "", err
 		}
 	}
+}
+
+// export evaluates a variable once, as the reader's shell does, so that a random value is the same for all commands.
+func (s *session) export(ctx context.Context, line string) error {
+	name, _, _ := strings.Cut(strings.TrimPrefix(line, "export "), "=")
+	declaration, err := s.execute(ctx, transcript.Command{Line: line + "\ndeclare -p " + name})
+	s.exports += declaration
+	return err
 }
 
 // execute runs a command once, and checks its exit code.
