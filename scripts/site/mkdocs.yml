@@ -13,6 +13,7 @@ theme:
   font: false # the site loads nothing from other hosts
   features: [content.code.copy, navigation.footer, navigation.tabs, navigation.sections, search.highlight]
   palette:
+    - {media: "(prefers-color-scheme)"} # without it, the browser keeps the colours of the first visit
     - {media: "(prefers-color-scheme: light)", scheme: default, primary: indigo}
     - {media: "(prefers-color-scheme: dark)", scheme: slate, primary: indigo}
 extra_css: [manual.css]

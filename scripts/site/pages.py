@@ -8,6 +8,7 @@ import re
 from pathlib import Path
 
 from mkdocs.structure.files import File, InclusionLevel
+from pygments.lexers.shell import BashSessionLexer
 
 ROOT = Path(__file__).resolve().parents[2]
 PATTERNS = ["*.md", "*/README*.md", "docs/**/*.md", "docs/pictures/*"]
@@ -20,6 +21,10 @@ TABLE_ROW = re.compile(r"(?m)^\|.*$")
 NUMBERED_ITEM = re.compile(r"\d\. ")
 PLAIN_CODE = re.compile(r"(?<=<code>)[^<]+(?=</code>)")
 FLAG = re.compile(r"(?<!\S)--?\w[\w-]*")
+
+# In a transcript, only "$ " starts a command. Pygments would also take output such as "%RETRY%billing" or "#Cluster Name"
+# for one, and the copy button would copy it.
+BashSessionLexer._ps1rgx = re.compile(r"^(\$ )(.*\n?)")
 
 
 def sources():
@@ -82,7 +87,8 @@ def on_page_markdown(markdown, page, config, files):
             return match[0]
         return f"]({config.extra['source_url']}/{path}{match[2] or ''})"
 
-    page.meta["title"] = title_of(page.file.src_uri)
+    title = page.meta["title"] = title_of(page.file.src_uri)
+    page.meta["tags"] = [word.replace("-", "") for word in title.lower().split() if "-" in word]  # "failover" finds "Fail-over"
     return indent_list_items(unescape_pipes(CODE_OR_LINK.sub(link_to_source, markdown)))
 
 
