@@ -99,8 +99,7 @@ func (s *storage) steady(ctx context.Context, do func() error) error {
 
 // beginning is the image that the log begins with, nil if it goes back to its first entry.
 func (s *storage) beginning() (*openImage, error) {
-	first := s.log.FirstIndex()
-	if first == 1 {
+	if s.log.FirstIndex() == 1 {
 		return nil, nil
 	}
 	image, ok, err := s.images.oldestInLog()
@@ -109,9 +108,6 @@ func (s *storage) beginning() (*openImage, error) {
 		return nil, err
 	case !ok:
 		return nil, fmt.Errorf("%w: this member lacks the snapshot at which its log begins, and is fetching it from another member", errImage)
-	case image.meta.index() != first:
-		image.Close()
-		return nil, fmt.Errorf("%w: this member lacks the snapshot at entry %d, and is fetching it from another member", errImage, first)
 	}
 	return image, nil
 }

@@ -90,6 +90,27 @@ func TestRL7_DamagedImageGoesToNobody(t *testing.T) {
 	}
 }
 
+func TestALeaderWithoutItsFirstSnapshotSendsNoLaterOne(t *testing.T) {
+	bubble(t, func(t *testing.T, c *testCluster) {
+		want := c.sendTexts("a", 20)
+		f := c.followers()[0]
+		c.kill(f.name)
+		want = append(want, c.sendTexts("missed", 20)...)
+		first := c.boundary()
+		want = append(want, c.sendTexts("b", 20)...)
+		c.boundary()
+		c.retainFrom(first)
+		if err := c.leader().node.store.images.removeWhere(func(i offset.Index) bool { return i == first }); err != nil {
+			t.Fatal(err)
+		}
+		f = c.start(f.name)
+		contains(t, c.converged(30*time.Second), want)
+		if s := f.node.Status(); s.FirstIndex != first {
+			t.Errorf("the member begins at %d, want %d", s.FirstIndex, first)
+		}
+	})
+}
+
 // TestLostConfigurationsAreMadeAgain: without them no image could be made, and the log would be cut to a place that has none (found by test/sim,
 // H-rot 9012).
 func TestLostConfigurationsAreMadeAgain(t *testing.T) {
@@ -110,6 +131,25 @@ func TestLostConfigurationsAreMadeAgain(t *testing.T) {
 			next := c.boundary()
 			c.until("the image", 5*time.Second, func() bool { return f.wholeImage(next) })
 		}
+	})
+}
+
+func TestAMemberThatCannotKnowItsPeersIsQuarantined(t *testing.T) {
+	bubble(t, func(t *testing.T, c *testCluster) {
+		c.sendTexts("a", 20)
+		c.retainFrom(c.boundary())
+		c.converged(5 * time.Second)
+		f := c.followers()[0]
+		c.kill(f.name)
+		for _, file := range []string{historyFile, imagesDir} {
+			if err := c.nodes[f.name].fs.RemoveAll(path.Join("data", file)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if _, err := c.tryStart(f.name, nil); !errors.Is(err, ErrQuarantined) {
+			t.Errorf("got %v, want %v", err, ErrQuarantined)
+		}
+		c.nodes[f.name].node = nil
 	})
 }
 

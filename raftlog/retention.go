@@ -27,8 +27,11 @@ type retention struct {
 
 	mu     sync.Mutex
 	wanted offset.Index
+	waived offset.Index // the log may begin here without the snapshot
 
-	lacking offset.Index // the log would begin here, and waits for the image; of the loop alone
+	// Of the loop alone.
+	lacking offset.Index // the log would begin here, and waits for the image
+	missed  offset.Index // the last result of spaceWatch.missedCut
 }
 
 func newRetention(store *storage, space *spaceWatch, matchOf func(ServerID) offset.Index, fail func(error), logger hclog.Logger) *retention {
@@ -43,10 +46,24 @@ func (r *retention) ask(from offset.Index) {
 	r.wake.Ring()
 }
 
-func (r *retention) want() offset.Index {
+// waive asks for the removal of everything below from at once, although this member lacks the snapshot there.
+func (r *retention) waive(from offset.Index) {
+	r.mu.Lock()
+	r.waived = max(r.waived, from)
+	r.mu.Unlock()
+	r.wake.Ring()
+}
+
+func (r *retention) asked() (wanted, waived offset.Index) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.wanted
+	return r.wanted, r.waived
+}
+
+// want returns where the log is to begin.
+func (r *retention) want() offset.Index {
+	wanted, _ := r.asked()
+	return max(wanted, r.space.missedCut())
 }
 
 // run does what was asked for until ctx ends.
@@ -64,12 +81,24 @@ func (r *retention) run(ctx context.Context) {
 			r.fail(err)
 			return
 		}
+		r.reportMissed()
 	}
 }
 
+// reportMissed has imageRepair look for a snapshot that this member needs to get room. No entry asks for it if the
+// member lacks the room to store that entry.
+func (r *retention) reportMissed() {
+	missed := r.space.missedCut()
+	if missed != 0 && missed != r.missed {
+		r.store.images.suspected()
+	}
+	r.missed = missed
+}
+
 func (r *retention) retain() error {
-	log, images, wanted := r.store.log, r.store.images, r.want()
-	urgent := r.space.urgentCut()
+	log, images := r.store.log, r.store.images
+	wanted, waived := r.asked()
+	urgent := max(r.space.urgentCut(), waived)
 	if max(wanted, urgent) <= log.FirstIndex() || !r.store.installing.TryLock() {
 		return nil
 	}
@@ -85,7 +114,7 @@ func (r *retention) retain() error {
 	if from <= log.FirstIndex() {
 		return nil
 	}
-	if !slices.Contains(images.list(), from) {
+	if from != waived && !slices.Contains(images.list(), from) {
 		if r.lacking != from {
 			r.logger.Warn("retention postponed until a snapshot covers the log to be deleted", "index", from)
 			r.lacking = from
@@ -93,11 +122,14 @@ func (r *retention) retain() error {
 		}
 		return nil
 	}
-	// Images first: an image without its boundary in the log serves nobody, a log without an image in front only waits.
-	if err := images.retain(from); vfs.IsFull(err) {
-		r.logger.Warn("old snapshots not removed; retrying at the next retention run", "error", err) // some file systems have no room to remove a file when they are full
-	} else if err != nil {
+	// The log first, so that no crash leaves it without the snapshot at which it begins. Nothing reads older snapshots.
+	if err := log.Retain(from); err != nil {
 		return err
 	}
-	return log.Retain(from)
+	err := images.retain(from)
+	if vfs.IsFull(err) {
+		r.logger.Warn("old snapshots not removed; retrying at the next retention run", "error", err) // some file systems have no room to remove a file when they are full
+		return nil
+	}
+	return err
 }

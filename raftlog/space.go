@@ -31,6 +31,9 @@ type SpaceOptions struct {
 	// Trim makes the Applier stop reading the log before a snapshot point. A member that is short of space calls it, and
 	// then deletes log that the group has removed, without waiting for Host.Retain.
 	Trim func(before offset.Index)
+	// Checkpointed returns the newest snapshot point up to an index that the Applier's state on disk has reached, or 0.
+	// The Applier has tried to write that snapshot, and can start without the log before it.
+	Checkpointed func(upTo offset.Index) offset.Index
 }
 
 func (o *SpaceOptions) ensureDefaults() {
@@ -45,6 +48,9 @@ func (o *SpaceOptions) ensureDefaults() {
 	}
 	if o.Trim == nil {
 		o.Trim = func(offset.Index) {}
+	}
+	if o.Checkpointed == nil {
+		o.Checkpointed = func(offset.Index) offset.Index { return 0 }
 	}
 }
 
@@ -173,9 +179,8 @@ func (w *spaceWatch) describe() diskspace.Log {
 
 // cutPoint returns this member's newest snapshot before which the group has removed the log, or 0 if there is none.
 func (w *spaceWatch) cutPoint() offset.Index {
-	note, _ := w.leaderNote()
 	images := w.store.images.list()
-	if n, _ := slices.BinarySearch(images, note.Retained+1); n > 0 {
+	if n, _ := slices.BinarySearch(images, w.groupStart()+1); n > 0 {
 		return images[n-1]
 	}
 	return 0
@@ -183,10 +188,31 @@ func (w *spaceWatch) cutPoint() offset.Index {
 
 // urgentCut returns where the log is to be cut at once because this member is short of space, or 0.
 func (w *spaceWatch) urgentCut() offset.Index {
-	if !w.last.Load().Full && !w.starved.Load() {
+	if !w.isShort() {
 		return 0
 	}
 	return w.cutPoint()
+}
+
+func (w *spaceWatch) isShort() bool { return w.last.Load().Full || w.starved.Load() }
+
+// missedCut returns a snapshot point at which this member, being short of space, would free more than at urgentCut if
+// it had the snapshot, or 0.
+func (w *spaceWatch) missedCut() offset.Index {
+	if !w.isShort() {
+		return 0
+	}
+	log, point := w.store.log, w.opts.Space.Checkpointed(w.groupStart())
+	if log.SegmentStart(point) <= log.SegmentStart(w.cutPoint()) {
+		return 0
+	}
+	return point
+}
+
+// groupStart returns the snapshot point before which the group has removed the log, as far as this member knows.
+func (w *spaceWatch) groupStart() offset.Index {
+	note, _ := w.leaderNote()
+	return note.Retained
 }
 
 // leaderNote returns the leader's note, with the newest start of the log that this member has applied or heard of.

@@ -219,6 +219,9 @@ func (s *storage) recallConfigurations(applied offset.Index) error {
 			return err
 		}
 	}
+	if _, known := s.history.at(applied); !known && !ok && s.log.FirstIndex() > 1 {
+		return fmt.Errorf("%w: the file %s is lost, and neither a snapshot nor the log names the members", ErrQuarantined, historyFile)
+	}
 	return nil
 }
 

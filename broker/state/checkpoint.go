@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftmq/raftmq/consumequeue"
@@ -60,6 +61,8 @@ type checkpointer struct {
 
 	saving    sync.Mutex // held while checkpoints are committed: run, and whoever starts or stops the state
 	postponed bool       // saving
+
+	finished atomic.Uint64 // the index of the last checkpoint that is durable, and whose snapshot is written or has failed
 }
 
 func (c *checkpointer) init(s *State) {
@@ -164,6 +167,17 @@ func (s *State) TrimBefore(index offset.Index) {
 	}
 }
 
+// CheckpointedBoundary returns the newest snapshot point up to an index that a finished checkpoint covers, or 0.
+func (s *State) CheckpointedBoundary(upTo offset.Index) offset.Index {
+	upTo = min(upTo, offset.Index(s.checkpointer.finished.Load()))
+	for _, b := range slices.Backward(s.Boundaries()) {
+		if b.Index <= upTo {
+			return b.Index
+		}
+	}
+	return 0
+}
+
 // hasNews reports whether something was applied that no checkpoint has, and whether log may go once one has it.
 func (s *State) hasNews() (news, letsGo bool) {
 	s.apply.Lock()
@@ -252,6 +266,7 @@ func (s *State) commit(f *frozen) error {
 	if f.image {
 		s.makeImage(f.applied)
 	}
+	s.checkpointer.finished.Store(uint64(f.applied))
 	if f.retain > 0 {
 		s.host.Retain(f.retain)
 	}

@@ -127,6 +127,7 @@ func (s *State) begin(m *machine, store *consumequeue.Store) {
 	m.queues, dedupOf(m).entriesMax = store, s.opts.DedupEntriesMax
 	store.Trim(m.meta.retainedEnd)
 	s.apply.saved = m.meta.applied
+	s.checkpointer.finished.Store(uint64(m.meta.applied))
 	s.live.Store(m)
 }
 

@@ -124,7 +124,11 @@ func (v *verifier) loadImages() {
 	v.images = map[offset.Index][32]byte{}
 	indexes, err := raftlog.ImageIndexes(v.fs, v.dir)
 	v.problem("images", err)
+	first, _ := v.firstIndex() // verifyLog reports a failure
 	for _, index := range indexes {
+		if index < first {
+			continue // its removal was interrupted
+		}
 		records, err := v.image(index)
 		if err != nil {
 			v.problem("image", err)

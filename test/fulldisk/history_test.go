@@ -38,7 +38,12 @@ func TestHistories(t *testing.T) {
 					}
 					endOutage = c.BucketOutage()
 				}
+				allowSnapshots := func() {}
+				if seed%4 == 1 {
+					allowSnapshots = failSnapshots(c.Nodes)
+				}
 				refusals := c.fill(0)
+				allowSnapshots()
 				if flood {
 					refusals = append(refusals, c.floodCommits())
 				}

@@ -23,6 +23,21 @@ var compactionMutants = []mutant{
 		pkg: "test/fulldisk", test: "TestRetentionPassesSnapshotsThatNoMemberHas",
 	},
 	{
+		name: "log-kept-without-snapshot", what: "a full follower that has no snapshot never deletes its log",
+		file: "raftlog/imagerepair.go", is: "if index != r.space.missedCut() {", becomes: "if index > 0 {",
+		pkg: "test/fulldisk", test: "TestAFollowerWithoutSnapshotsFreesItsDisk",
+	},
+	{
+		name: "last-log-deleted", what: "a full member deletes its log although no member has a snapshot",
+		file: "raftlog/imagerepair.go", is: "if !slices.ContainsFunc(r.others(), hasStart) {", becomes: "if !slices.ContainsFunc(r.others(), hasStart) && start == 0 {",
+		pkg: "test/fulldisk", test: "TestNoMemberDeletesItsLogWhileNoneHasTheSnapshot",
+	},
+	{
+		name: "later-snapshot-sent", what: "a member that joins gets a later snapshot when the first is missing",
+		file: "raftlog/images.go", is: "if s.lacksFirst(first) {", becomes: "if s.lacksFirst(first) && last == 0 {",
+		pkg: "raftlog", test: "TestALeaderWithoutItsFirstSnapshotSendsNoLaterOne",
+	},
+	{
 		name: "sends-take-room-of-copies", what: "sends between two checks of the disk leave no room for the copies of survivors",
 		file: "broker/internal/retention/front.go", is: "FreeKnown: known", becomes: "FreeKnown: false",
 		pkg: "test/tier", test: "TestCompactionFreesAFullDisk",
