@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -37,6 +38,8 @@ type confHistory struct {
 
 	mu    sync.Mutex
 	known []configuration // ascending by Index; never changed in place
+
+	unsaved atomic.Bool // the file is missing, because the disk was full
 }
 
 // openConfHistory reads the file. A damaged one counts as missing: the log has it all, it only takes longer.
@@ -74,12 +77,28 @@ func (h *confHistory) reset(m configuration) error {
 	return h.storeLocked([]configuration{m})
 }
 
-func (h *confHistory) storeLocked(next []configuration) error {
-	content, err := json.Marshal(next)
+// save writes the file if a full disk has prevented that.
+func (h *confHistory) save() error {
+	if !h.unsaved.Load() {
+		return nil
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.writeLocked(h.known)
+}
+
+func (h *confHistory) writeLocked(all []configuration) error {
+	content, err := json.Marshal(all)
 	if err != nil {
 		return err
 	}
 	err = smallfile.Write(h.fs, h.name, content)
+	h.unsaved.Store(vfs.IsFull(err))
+	return err
+}
+
+func (h *confHistory) storeLocked(next []configuration) error {
+	err := h.writeLocked(next)
 	if vfs.IsFull(err) {
 		err = errors.Join(vfs.Discard(h.fs, h.name), h.fs.SyncDir(path.Dir(h.name))) // no file is true and an old one is not: the next start reads them from the log
 	}

@@ -32,7 +32,8 @@
 // silence.go after exactly one timeout when it is silent, and laggards.go finds members that do not advance.
 // scrub.go looks for damage, damage.go leaves the group when some is found, quarantine.go keeps the member away
 // then, and imagerepair.go replaces images that have rotted, with a copy or from the log (imagerebuild.go).
-// retention.go cuts the log. lease.go and confirm.go say whether a leader still leads.
+// retention.go cuts the log, in the last resort without a snapshot (imagewaiver.go). lease.go and confirm.go say
+// whether a leader still leads.
 //
 // # Invariants
 //

@@ -35,8 +35,7 @@ type imageRepair struct {
 	logger hclog.Logger
 
 	rebuilder *snapshotRebuilder // nil: snapshots are only copied
-	space     *spaceWatch
-	waive     func(from offset.Index) // has the log cut where this member lacks the snapshot
+	waiver    *snapshotWaiver
 }
 
 // run reads the images at the start, with every pass of the scrub, and as soon as one turns out damaged, and replaces what is damaged by
@@ -67,7 +66,8 @@ func (r *imageRepair) run(ctx context.Context) {
 				damaged[index], retry = before[index], imageSoon // not tried yet
 				continue
 			}
-			if r.doWithout(ctx, index, err) {
+			if r.waiver.try(ctx, index) {
+				r.logger.Warn("disk full: deleting old log although no snapshot covers it", "index", index, "error", err)
 				damaged[index] = false // another attempt follows, with the room that the cut frees
 				continue
 			}
@@ -119,23 +119,6 @@ func (r *imageRepair) repair(ctx context.Context, index offset.Index) error {
 	r.logger.Warn("damaged snapshot replaced with a copy from another member", "index", index, "from", from, "damage", damage)
 	r.notify(Notice{Kind: NoticeRepaired, Member: from, Text: damage.Error()})
 	return nil
-}
-
-// doWithout has the log cut at a snapshot that this member cannot get, if it needs the room, and reports whether it has.
-// The member then cannot derive its state from its log until it has a snapshot again. So another member must have the
-// snapshot at which the group's log begins, which is no older: the newest start of a log always keeps its snapshot.
-func (r *imageRepair) doWithout(ctx context.Context, index offset.Index, failure error) bool {
-	if index != r.space.missedCut() {
-		return false
-	}
-	start := r.space.groupStart()
-	hasStart := func(id ServerID) bool { return r.ask(ctx, id, start, func(*wire.Offer) error { return nil }) == nil }
-	if !slices.ContainsFunc(r.others(), hasStart) {
-		return false
-	}
-	r.logger.Warn("disk full: deleting old log although no snapshot covers it", "index", index, "error", failure)
-	r.waive(index)
-	return true
 }
 
 func isDamagedImage(err error) bool {

@@ -137,6 +137,7 @@ func (s *imageStore) verify(index offset.Index, to io.Writer) error {
 		return err
 	}
 	defer image.Close()
+	image.damaged = func() {} // else imageRepair would wake itself for as long as it finds no replacement
 	_, err = io.Copy(to, image)
 	return err
 }

@@ -2,6 +2,7 @@ package raftlog
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -32,6 +33,7 @@ type retention struct {
 	// Of the loop alone.
 	lacking offset.Index // the log would begin here, and waits for the image
 	missed  offset.Index // the last result of spaceWatch.missedCut
+	refused bool         // old snapshots could not be removed, and the log says so
 }
 
 func newRetention(store *storage, space *spaceWatch, matchOf func(ServerID) offset.Index, fail func(error), logger hclog.Logger) *retention {
@@ -77,7 +79,7 @@ func (r *retention) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if err := r.retain(); err != nil {
+		if err := errors.Join(r.retain(), r.finishPostponed()); err != nil {
 			r.fail(err)
 			return
 		}
@@ -122,13 +124,33 @@ func (r *retention) retain() error {
 		}
 		return nil
 	}
-	// The log first, so that no crash leaves it without the snapshot at which it begins. Nothing reads older snapshots.
+	// The log first, so that no crash leaves it without the snapshot at which it begins.
 	if err := log.Retain(from); err != nil {
 		return err
 	}
-	err := images.retain(from)
-	if vfs.IsFull(err) {
-		r.logger.Warn("old snapshots not removed; retrying at the next retention run", "error", err) // some file systems have no room to remove a file when they are full
+	return r.removeOldSnapshots()
+}
+
+// finishPostponed does what a full disk or a crash has left undone.
+func (r *retention) finishPostponed() error {
+	if err := r.store.history.save(); err != nil && !vfs.IsFull(err) {
+		return err
+	}
+	return r.removeOldSnapshots()
+}
+
+// removeOldSnapshots removes the snapshots that lie before the log.
+func (r *retention) removeOldSnapshots() error {
+	images, first := r.store.images, r.store.log.FirstIndex()
+	if all := images.list(); len(all) == 0 || all[0] >= first {
+		return nil
+	}
+	err := images.retain(first)
+	full := vfs.IsFull(err) // some file systems have no room to remove a file when they are full
+	if full && !r.refused {
+		r.logger.Warn("old snapshots not removed; retrying every second", "error", err)
+	}
+	if r.refused = full; full {
 		return nil
 	}
 	return err

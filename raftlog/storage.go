@@ -198,7 +198,10 @@ func (s *storage) recallConfigurations(applied offset.Index) error {
 	}
 	if ok {
 		image.Close()
-		next = max(next, image.meta.index()+1)
+		ok = image.meta.index() >= next // else the log no longer has the changes that follow it
+	}
+	if ok {
+		next = image.meta.index() + 1
 		if err := s.history.add(image.meta.configuration); err != nil {
 			return err
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -16,6 +17,10 @@ import (
 
 func logStart(m *simcluster.Member) offset.Index { return m.Broker().Status().Raft.FirstIndex }
 
+func snapshotDir(m *simcluster.Member, index offset.Index) string {
+	return path.Join(m.RaftOptions().Dir, "images", fmt.Sprintf("%020d", index))
+}
+
 // strandFollower leaves the third member without any snapshot and without a free byte, and has the broker group keep
 // only its newest intervals. The member has the first eight intervals, and lacks most of the further ones.
 func (c *cluster) strandFollower(further int) *simcluster.Member {
@@ -26,7 +31,7 @@ func (c *cluster) strandFollower(further int) *simcluster.Member {
 	c.sendIntervals(g, further)
 	c.retentionBytes = 3 * interval
 	c.Reload()
-	c.Pass(11 * time.Minute) // the log is kept for a member that is behind for ten
+	c.Pass(time.Minute)
 	return g.Members[2]
 }
 
@@ -64,32 +69,100 @@ func TestAFollowerWithoutSnapshotsFreesItsDisk(t *testing.T) {
 	}
 }
 
-// The log is the only thing from which the snapshot can be rebuilt.
-func TestNoMemberDeletesItsLogWhileNoneHasTheSnapshot(t *testing.T) {
+// The follower's log is all from which the snapshot could be rebuilt after the loss of one more member.
+func TestAFollowerKeepsALogThatItsGroupMayNeed(t *testing.T) {
+	for name, tt := range map[string]struct {
+		missing int  // how many members cannot write snapshots
+		damaged bool // the leader's copy
+	}{
+		"no member has the snapshot":   {missing: 3},
+		"only the leader has it":       {missing: 2},
+		"one of two copies is damaged": {missing: 1, damaged: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, oneGroup, func(c *cluster) {
+				c.start(64, 64, 64)
+				g, m := c.Groups[0], c.Groups[0].Members[2]
+				allowSnapshots := failSnapshots(c.Nodes[3-tt.missing:])
+				c.sendIntervals(g, 8)
+				c.retentionBytes = 3 * interval
+				c.Reload()
+				c.Pass(time.Minute)
+				allowRepair := func() {}
+				if leader := g.Members[0]; tt.damaged {
+					c.Must(leader.Node.Disk.FlipBit(path.Join(snapshotDir(leader, c.awaitLogStart(leader)), "state"), 200))
+					allowRepair = failSnapshots(c.Nodes[:1])
+				}
+				c.leaveFree(m.Node, 0)
+				c.Pass(time.Minute)
+				if first, retained := logStart(m), g.State().Retained(); first != 1 || retained == 0 {
+					c.T.Errorf("the log of %s begins at entry %d and the broker group's at %d, want 1 and a later one", m, first, retained)
+				}
+				allowRepair()
+				allowSnapshots()
+				m.Node.SetDiskBytes(64 * mib)
+				c.awaitRecovery()
+				c.awaitLogStart(m)
+			})
+		})
+	}
+}
+
+// No snapshot can be rebuilt from the survivor's log, and there is nobody to copy one from.
+func TestASurvivorWithoutSnapshotsFreesItsDisk(t *testing.T) {
 	simulate(t, oneGroup, func(c *cluster) {
 		c.start(64, 64, 64)
-		allowSnapshots := failSnapshots(c.Nodes)
-		m := c.strandFollower(0)
-		if m.Group.State().Retained() == 0 {
-			c.T.Fatal("the broker group has removed no log")
-		}
-		for _, m := range m.Group.Members {
-			if first := logStart(m); first != 1 {
-				c.T.Errorf("the log of %s begins at entry %d, want 1", m, first)
-			}
-		}
+		g, m := c.Groups[0], c.Groups[0].Members[2]
+		allowSnapshots := failSnapshots(c.Nodes[2:])
+		c.sendIntervals(g, 20)
+		c.leaveFree(m.Node, 0)
+		c.retentionBytes = 15 * interval
+		c.Reload()
+		c.Until(func() string { return simcluster.Unless(logStart(m) > 1, "%s has deleted no log", m) })
+		c.Nodes[0].Wipe()
+		c.Nodes[1].Wipe()
+		m.Node.Stop()
 		allowSnapshots()
-		c.awaitRecovery()
+		m.Recover()
+		c.keepUnread, c.retentionBytes = false, 8*interval
+		c.leaveFree(m.Node, interval)
+		m.Node.Boot()
+		c.sendIntervals(g, 10)
 		c.awaitLogStart(m)
 	})
 }
 
-func TestAMemberVerifiesWhileOldSnapshotsAreHalfRemoved(t *testing.T) {
+// A member removes its file of past configurations if its disk is too full to update it. After the cut, it needs it.
+func TestAFollowerWithoutSnapshotsRestartsAfterAMembershipChange(t *testing.T) {
+	simulate(t, oneGroup, func(c *cluster) {
+		c.start(64, 64, 64)
+		g := c.Groups[0]
+		allowSnapshots := failSnapshots(c.Nodes[2:])
+		allowFile := c.Nodes[2].Disk.AddHook(func(op *vfs.Op) error {
+			if op.Kind == vfs.OpWrite && strings.HasSuffix(op.Path, "configurations.tmp") {
+				return syscall.ENOSPC
+			}
+			return nil
+		})
+		c.Nodes[1].Wipe()
+		c.Nodes[1].Boot()
+		g.Members[1].Rejoin()
+		c.Pass(5 * time.Second)
+		allowFile()
+		m := c.strandFollower(0)
+		m.Node.Stop()
+		allowSnapshots()
+		m.Node.Boot()
+		c.awaitRecovery()
+	})
+}
+
+func TestAnInterruptedRemovalOfSnapshotsVerifiesAndIsFinished(t *testing.T) {
 	simulate(t, oneMember, func(c *cluster) {
 		c.start(64)
 		g, m := c.Groups[0], c.Groups[0].Members[0]
 		c.sendIntervals(g, 8)
-		oldest := path.Join(m.RaftOptions().Dir, "images", fmt.Sprintf("%020d", m.Broker().Status().Raft.Images[0]))
+		oldest := snapshotDir(m, m.Broker().Status().Raft.Images[0])
 		allowRemoval := m.Node.Disk.AddHook(func(op *vfs.Op) error {
 			if op.Kind == vfs.OpRemoveAll && op.Path == oldest {
 				return syscall.ENOSPC // after which the member empties the snapshot's files
@@ -99,11 +172,17 @@ func TestAMemberVerifiesWhileOldSnapshotsAreHalfRemoved(t *testing.T) {
 		c.retentionBytes = 3 * interval
 		c.Reload()
 		c.Pass(time.Minute)
-		c.awaitLogStart(m)
+		first := c.awaitLogStart(m)
 		c.stopAndVerify(m)
 		allowRemoval()
 		if _, err := m.Node.Disk.Stat(oldest); err != nil {
-			c.T.Errorf("the removal was not interrupted: %v", err)
+			c.T.Fatalf("the removal was not interrupted: %v", err)
+		}
+		c.retentionBytes = 0
+		m.Node.Boot()
+		c.Pass(time.Minute)
+		if images := m.Broker().Status().Raft.Images; images[0] != first {
+			c.T.Errorf("got the snapshots %v, want none before %d", images, first)
 		}
 	})
 }

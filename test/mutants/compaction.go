@@ -24,13 +24,13 @@ var compactionMutants = []mutant{
 	},
 	{
 		name: "log-kept-without-snapshot", what: "a full follower that has no snapshot never deletes its log",
-		file: "raftlog/imagerepair.go", is: "if index != r.space.missedCut() {", becomes: "if index > 0 {",
+		file: "raftlog/imagewaiver.go", is: "if index != w.space.missedCut() {", becomes: "if index > 0 {",
 		pkg: "test/fulldisk", test: "TestAFollowerWithoutSnapshotsFreesItsDisk",
 	},
 	{
-		name: "last-log-deleted", what: "a full member deletes its log although no member has a snapshot",
-		file: "raftlog/imagerepair.go", is: "if !slices.ContainsFunc(r.others(), hasStart) {", becomes: "if !slices.ContainsFunc(r.others(), hasStart) && start == 0 {",
-		pkg: "test/fulldisk", test: "TestNoMemberDeletesItsLogWhileNoneHasTheSnapshot",
+		name: "last-log-deleted", what: "a full member deletes its log although only a minority has the snapshot",
+		file: "raftlog/imagewaiver.go", is: "if voters-len(holders) >= majority {", becomes: "if voters-len(holders) > majority {",
+		pkg: "test/fulldisk", test: "TestAFollowerKeepsALogThatItsGroupMayNeed",
 	},
 	{
 		name: "later-snapshot-sent", what: "a member that joins gets a later snapshot when the first is missing",
