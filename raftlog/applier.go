@@ -52,8 +52,7 @@ type Host interface {
 	// NewestImage opens the newest published image; ok is false if there is none.
 	NewestImage() (index offset.Index, image io.ReadCloser, ok bool, err error)
 	// OldestImage opens the oldest published image whose boundary entry is still in the log: with the log after it
-	// everything retained can be rebuilt, which an Applier does when its own files are damaged. ok is false if there is none,
-	// or if the log was cut at an image that is missing.
+	// everything retained can be rebuilt, which an Applier does when its own files are damaged. ok is false if there is none.
 	OldestImage() (index offset.Index, image io.ReadCloser, ok bool, err error)
 	// Retain asks for the removal of log entries and images below from, a boundary. It returns at once.
 	Retain(from offset.Index)

@@ -99,7 +99,8 @@ func (s *storage) steady(ctx context.Context, do func() error) error {
 
 // beginning is the image that the log begins with, nil if it goes back to its first entry.
 func (s *storage) beginning() (*openImage, error) {
-	if s.log.FirstIndex() == 1 {
+	first := s.log.FirstIndex()
+	if first == 1 {
 		return nil, nil
 	}
 	image, ok, err := s.images.oldestInLog()
@@ -108,6 +109,9 @@ func (s *storage) beginning() (*openImage, error) {
 		return nil, err
 	case !ok:
 		return nil, fmt.Errorf("%w: this member lacks the snapshot at which its log begins, and is fetching it from another member", errImage)
+	case image.meta.index() != first:
+		image.Close()
+		return nil, fmt.Errorf("%w: this member lacks the snapshot at entry %d, and is fetching it from another member", errImage, first)
 	}
 	return image, nil
 }

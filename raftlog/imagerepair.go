@@ -44,7 +44,7 @@ type imageRepair struct {
 func (r *imageRepair) run(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	if r.rate <= 0 && !r.store.images.lacksFirst(r.store.log.FirstIndex()) {
+	if noneMissing := len(r.needed()) == len(r.store.images.list()); r.rate <= 0 && noneMissing {
 		timer.Stop() // nothing is read for its own sake
 	}
 	var damaged map[offset.Index]bool // at the last look, and the log says so

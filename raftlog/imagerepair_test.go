@@ -90,27 +90,6 @@ func TestRL7_DamagedImageGoesToNobody(t *testing.T) {
 	}
 }
 
-func TestALeaderWithoutItsFirstSnapshotSendsNoLaterOne(t *testing.T) {
-	bubble(t, func(t *testing.T, c *testCluster) {
-		want := c.sendTexts("a", 20)
-		f := c.followers()[0]
-		c.kill(f.name)
-		want = append(want, c.sendTexts("missed", 20)...)
-		first := c.boundary()
-		want = append(want, c.sendTexts("b", 20)...)
-		c.boundary()
-		c.retainFrom(first)
-		if err := c.leader().node.store.images.removeWhere(func(i offset.Index) bool { return i == first }); err != nil {
-			t.Fatal(err)
-		}
-		f = c.start(f.name)
-		contains(t, c.converged(30*time.Second), want)
-		if s := f.node.Status(); s.FirstIndex != first {
-			t.Errorf("the member begins at %d, want %d", s.FirstIndex, first)
-		}
-	})
-}
-
 // TestLostConfigurationsAreMadeAgain: without them no image could be made, and the log would be cut to a place that has none (found by test/sim,
 // H-rot 9012).
 func TestLostConfigurationsAreMadeAgain(t *testing.T) {

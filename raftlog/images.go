@@ -153,25 +153,16 @@ func (s *imageStore) newest() (image *openImage, ok bool, err error) {
 	return nil, false, nil
 }
 
-// oldestInLog opens the oldest image whose boundary is still in the log: everything after it follows from the log. If its description is damaged,
-// or the log was cut at one that is missing, there is none: whoever began with a younger one would lack messages that are still to be kept.
+// oldestInLog opens the oldest image whose boundary is still in the log: everything after it follows from the log. If its description is damaged
+// there is none: whoever began with a younger one would lack messages that are still to be kept.
 func (s *imageStore) oldestInLog() (image *openImage, ok bool, err error) {
 	first, last := s.log.FirstIndex(), s.log.LastIndex()
-	if s.lacksFirst(first) {
-		s.suspected()
-		return nil, false, nil
-	}
 	for _, index := range s.list() {
 		if first <= index && index <= last {
 			return s.openWhole(index)
 		}
 	}
 	return nil, false, nil
-}
-
-// lacksFirst reports whether a log that begins at first needs a snapshot there, which is missing.
-func (s *imageStore) lacksFirst(first offset.Index) bool {
-	return first > 1 && !slices.Contains(s.list(), first)
 }
 
 // openWhole opens an image unless its description is damaged.

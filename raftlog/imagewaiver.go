@@ -13,8 +13,8 @@ import (
 )
 
 // snapshotWaiver is the last resort of a member whose disk is too full for the snapshot that would let it delete log:
-// it cuts the log without one (design D45). Until the member has the snapshot at which its log begins, it can neither
-// rebuild its state nor bring a new member up to date.
+// it cuts the log without one (design D45). The member is then like one that has lost the snapshot at which its log
+// begins. With the room that the cut frees, it gets the snapshot at which the group's log begins.
 type snapshotWaiver struct {
 	store  *storage
 	space  *spaceWatch

@@ -33,11 +33,6 @@ var compactionMutants = []mutant{
 		pkg: "test/fulldisk", test: "TestAFollowerKeepsALogThatItsGroupMayNeed",
 	},
 	{
-		name: "later-snapshot-sent", what: "a member that joins gets a later snapshot when the first is missing",
-		file: "raftlog/images.go", is: "if s.lacksFirst(first) {", becomes: "if s.lacksFirst(first) && last == 0 {",
-		pkg: "raftlog", test: "TestALeaderWithoutItsFirstSnapshotSendsNoLaterOne",
-	},
-	{
 		name: "sends-take-room-of-copies", what: "sends between two checks of the disk leave no room for the copies of survivors",
 		file: "broker/internal/retention/front.go", is: "FreeKnown: known", becomes: "FreeKnown: false",
 		pkg: "test/tier", test: "TestCompactionFreesAFullDisk",
