@@ -3,6 +3,7 @@ package broker
 import (
 	"errors"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -56,8 +57,16 @@ func TestRetentionGoesOnWithoutAnImage(t *testing.T) {
 				fs := g.members[0].fs
 				fs.SetCapacity(48 * size)
 				var broken atomic.Bool
+				var lost sync.Map // by "…/images/tmp-INDEX"; a rebuild of such a snapshot fails too
 				fs.AddHook(func(op *vfs.Op) error {
-					if broken.Load() && op.Kind == vfs.OpCreate && strings.Contains(op.Path, "/images/") {
+					if op.Kind != vfs.OpCreate || !strings.Contains(op.Path, "/images/tmp-") {
+						return nil
+					}
+					snapshot := op.Path[:strings.LastIndex(op.Path, "-")]
+					if broken.Load() {
+						lost.Store(snapshot, true)
+					}
+					if _, isLost := lost.Load(snapshot); isLost {
 						return errors.New("no image now")
 					}
 					return nil
