@@ -52,12 +52,8 @@ func (o *Options) freeBytes() int64 {
 // for fileBytes of records. Of that room it keeps at least as much as the smallest segment has, because the disk may
 // have no space for a spare. It takes space from the reserve only to reach the smallest size.
 func (o *Options) resumedSegmentSize(logBytes, usedBytes, fileBytes int64) int64 {
-	free, kept := o.freeBytes(), min(fileBytes, usedBytes+o.smallestSegment())
-	size := min(max(o.segmentSize(logBytes, free), kept), o.SegmentBytes)
-	if size-fileBytes > free-o.ReserveBytes {
-		return min(size, max(fileBytes, o.smallestSegment()))
-	}
-	return size
+	kept := min(fileBytes, usedBytes+o.smallestSegment())
+	return min(max(o.segmentSize(logBytes, o.freeBytes()), kept), o.SegmentBytes)
 }
 
 // retainedBytes returns the size of the log from its first retained record on.

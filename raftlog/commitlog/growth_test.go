@@ -444,3 +444,32 @@ func TestAResetStartsWithTheSmallestSegment(t *testing.T) {
 		checkEntries(t, l.Log, entries)
 	})
 }
+
+func TestAShortLogTakesAtMostHalfOfTheRoom(t *testing.T) {
+	o := growing(vfs.NewMem(), "/log")
+	o.SegmentBytes, o.ReserveBytes = 1<<30, 4*smallestBytes
+	for free := int64(0); free < 64*smallestBytes; free += smallestBytes / 2 {
+		most := max((free-o.ReserveBytes)/2, smallestBytes)
+		if got := o.segmentSize(1<<29, free); got > most {
+			t.Errorf("with %d bytes free, got a segment of %d bytes, want at most %d", free, got, most)
+		}
+	}
+}
+
+// A file system may report free space that it does not grant, for example under a quota.
+func TestASmallSegmentIsTriedWhenALargeOneIsRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := vfs.NewMem()
+		l := openGrowing(t, growing(m, "/log"), newModel())
+		l.growTo(3 * fullBytes)
+		m.AddHook(func(op *vfs.Op) error {
+			if op.Kind == vfs.OpPreallocate && op.Offset > SegmentHeaderSize+smallestBytes {
+				return syscall.ENOSPC
+			}
+			return nil
+		})
+		for range 3 * fullBytes / payloadBytes {
+			must(t, l.add())
+		}
+	})
+}

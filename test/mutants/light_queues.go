@@ -47,7 +47,7 @@ var lightQueueMutants = []mutant{
 	{
 		name: "light-expire-unread", what: "an idle light queue expires with unread messages",
 		file: "broker/internal/lightqueue/expiry.go", is: ":= lowest >= q.Next ||", becomes: ":= lowest >= q.First ||",
-		pkg: "test/light", test: "TestLiteTopicsExpireByTheAttributesOfTheirParent",
+		pkg: "test/light", test: "TestIdleLightQueuesExpireUnlessAReaderHasUnreadMessages",
 	},
 	{
 		name: "light-pop-unleased", what: "the lease of a popped message does not keep it from other pops",

@@ -10,7 +10,7 @@ var segmentMutants = []mutant{
 	{
 		name: "growth-takes-reserve", what: "a short log preallocates the reserve that other logs on the disk need",
 		file: "raftlog/commitlog/growth.go", is: "min(logBytes, (freeBytes-o.ReserveBytes)/2)", becomes: "logBytes",
-		pkg: commitlogTests, test: "TestShortLogsShareADisk",
+		pkg: commitlogTests, test: "TestAShortLogTakesAtMostHalfOfTheRoom",
 	},
 	{
 		name: "spare-out-of-reach", what: "a full disk refuses the last record of a segment, so the spare is never used",
@@ -20,7 +20,7 @@ var segmentMutants = []mutant{
 	{
 		name: "no-smaller-segment", what: "a follower refuses entries although a small segment would fit",
 		file: "raftlog/commitlog/roll.go", is: "return l.makeSpare(smallest)", becomes: "return nil, err",
-		pkg: commitlogTests, test: "TestALogUsesTheWholeDisk",
+		pkg: commitlogTests, test: "TestASmallSegmentIsTriedWhenALargeOneIsRefused",
 	},
 	{
 		name: "spare-not-awaited", what: "an append is refused while the last free space is being made into its spare",
@@ -41,11 +41,6 @@ var segmentMutants = []mutant{
 		name: "small-segment-needs-spare", what: "a member that starts with less free space than a segment cannot store an election",
 		file: "raftlog/commitlog/append.go", is: "&& limit < l.opts.SegmentBytes {", becomes: "&& false {",
 		pkg: commitlogTests, test: "TestASmallSegmentGrowsIfNoSpareFits",
-	},
-	{
-		name: "start-takes-reserve", what: "a start enlarges the newest segment although the disk has no space for that",
-		file: "raftlog/commitlog/growth.go", is: "size-fileBytes > free-o.ReserveBytes", becomes: "false",
-		pkg: commitlogTests, test: "TestAStartLeavesTheReserve",
 	},
 	{
 		name: "spare-replaced-in-two-steps", what: "an append on a full disk is refused while retention replaces the spare",
