@@ -7,7 +7,7 @@ import (
 
 // The linker replaces these (-X).
 var (
-	version = "0.9.0"
+	version = "0.10.0"
 	commit  string
 )
 
