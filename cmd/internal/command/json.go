@@ -7,7 +7,7 @@ import (
 
 	"github.com/raftmq/raftmq/cmd/internal/invocation"
 	"github.com/spf13/cobra"
-	"gopkg.in/yaml.v3"
+	"go.yaml.in/yaml/v3"
 )
 
 // WithJSON adds -o to a command that describes its work in sentences, and returns the command. With -o json the
