@@ -169,6 +169,14 @@ func (c *Config) DialAdmin(node string) string {
 // alone does not make them, because older commands and nodes have no TLS for that port.
 func (c *Config) AdminNeedsTLS() bool { return c.TLS.Mode == "enforcing" && c.Admin.RequireLogin }
 
+// ConsoleURL is the address of a node's console in a browser.
+func (c *Config) ConsoleURL(node string) string {
+	if c.AdminNeedsTLS() {
+		return "https://" + c.DialAdmin(node)
+	}
+	return "http://" + c.DialAdmin(node)
+}
+
 // AdminFrom is where a process on the machine of node from reaches the admin port of node: DialAdmin, or "" if that port is on the loopback
 // interface of another machine.
 func (c *Config) AdminFrom(from, node string) string {

@@ -98,7 +98,7 @@ func (o *devUpCommand) run(cmd *cobra.Command) error {
 	if all := d.GRPC(); all != "" {
 		fmt.Fprintf(cmd.OutOrStdout(), "The gRPC endpoints for RocketMQ 5 clients are %s\n", all)
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "The console is at http://%s\n", s.Nodes[0].Admin)
+	fmt.Fprintf(cmd.OutOrStdout(), "The console is at %s\n", d.Config.ConsoleURL(s.Nodes[0].ID))
 	fmt.Fprintf(cmd.OutOrStdout(), "raftmq dev down stops it. For raftmq topic and any RocketMQ client:\nexport NAMESRV_ADDR=%s\n", d.Namesrv())
 	return command.PrintJSON(cmd, s)
 }

@@ -87,12 +87,12 @@ func (m *members) welcome(o ServerOptions) error {
 		header("NameServer", namesrv),
 		header("Broker", m.all[0].group.Peers[0].Client+"  ("+m.all[0].group.Name+", one member, acknowledges after fsync)"),
 		header("gRPC", cmp.Or(m.grpcAt, "none, port 8081 is in use")+"  (for RocketMQ 5 gRPC clients)"),
-		header("Console", "http://"+c.DialAdmin(m.node)+"  (also /readyz and /metrics)"),
+		header("Console", c.ConsoleURL(m.node)+"  (also /readyz and /metrics)"),
 		header("Data", c.MemberDir(m.node, m.all[0].group.Name)),
 		"\nTry, in another terminal:\n",
 		"  export NAMESRV_ADDR="+namesrv+"\n",
 		"  raftmq topic produce TopicTest -m hello && raftmq topic consume TopicTest --from first --count 1\n",
-		"\nThe message is then at http://"+c.DialAdmin(m.node)+"/topics/TopicTest\n")
+		"\nThe message is then at "+c.ConsoleURL(m.node)+"/topics/TopicTest\n")
 	return nil
 }
 
