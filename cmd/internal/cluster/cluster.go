@@ -86,7 +86,7 @@ func (o *clusterStatusCommand) once(cmd *cobra.Command) error {
 		f.Awaited = nil
 	}
 	tables := func() {
-		command.Table(cmd.OutOrStdout(), statusTable(f))
+		command.Table(cmd.OutOrStdout(), statusTable(f), optionalColumns(f.Members)...)
 		printFloating(cmd.OutOrStdout(), f.Floating)
 	}
 	if err := o.output.Print(cmd, statusRows(f, append(slices.Clone(f.Members), f.Absent()...)), tables); err != nil {
@@ -146,6 +146,24 @@ func statusTable(f *console.Nodes) [][]string {
 		addColumn(out, "CLUSTER", f.Members, func(m console.NodeMember) string { return command.OrDash(m.ClusterID) })
 	}
 	return out
+}
+
+// optionalColumns names the columns that a narrow terminal can do without, the least important first. A column that
+// shows something unusual, such as the different builds during an upgrade, is not among them.
+func optionalColumns(members []console.NodeMember) []string {
+	optional := []string{"CLUSTER", "CATALOG", "FLUSH", "ID", "NAMESRV", "ADMIN", "CONNECTIONS", "COMMIT", "CLIENT", "LEVEL", "BUILD", "LOG", "APPLIED"}
+	for _, m := range members {
+		unusual := map[string]bool{
+			"CLUSTER": m.ClusterID != members[0].ClusterID,
+			"CATALOG": m.Catalog != "following" || m.CatalogProblem != "",
+			"FLUSH":   m.Flush != members[0].Flush,
+			"NAMESRV": console.Registrations(m) < len(m.NameServers),
+			"LEVEL":   m.Level != members[0].Level,
+			"BUILD":   m.Build != members[0].Build,
+		}
+		optional = slices.DeleteFunc(optional, func(title string) bool { return unusual[title] })
+	}
+	return optional
 }
 
 // addColumn appends a column to a table whose first rows are members.

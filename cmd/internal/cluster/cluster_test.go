@@ -59,3 +59,21 @@ func TestStatusNamesBrokerGroupsThatItDidNotCheck(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestANarrowStatusKeepsTheColumnsWithSomethingUnusual(t *testing.T) {
+	usual := console.NodeMember{MemberView: console.MemberView{Catalog: "following"}}
+	for title, change := range map[string]func(*console.NodeMember){
+		"CLUSTER": func(m *console.NodeMember) { m.ClusterID = "other" },
+		"CATALOG": func(m *console.NodeMember) { m.CatalogProblem = "secrets differ" },
+		"FLUSH":   func(m *console.NodeMember) { m.Flush = "async" },
+		"LEVEL":   func(m *console.NodeMember) { m.Level++ },
+		"BUILD":   func(m *console.NodeMember) { m.Build = "0.9.0" },
+	} {
+		members := []console.NodeMember{usual, usual}
+		before := optionalColumns(members)
+		change(&members[1])
+		if after := optionalColumns(members); slices.Contains(after, title) || len(after) != len(before)-1 {
+			t.Errorf("with an unusual %s, the optional columns change from %q to %q", title, before, after)
+		}
+	}
+}

@@ -3,11 +3,9 @@ package command
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 	"os"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 	"unicode"
 	"unicode/utf8"
 
@@ -22,14 +20,35 @@ type Output struct{ Format string }
 
 // Add adds -o.
 func (o *Output) Add(cmd *cobra.Command) {
-	cmd.Flags().StringVarP(&o.Format, "output", "o", "table", "output `FORMAT`: table or json")
-	CompleteFlag(cmd, "output", "table", "json")
+	o.Format = "table"
+	cmd.Flags().VarP(&formatFlag{output: o, cmd: cmd}, "output", "o", "output `FORMAT`: table, wide (not fitted to the terminal) or json")
+	CompleteFlag(cmd, "output", "table", "wide", "json")
+}
+
+// formatFlag is the value of -o. Commands see "wide" as "table"; only their streams know the difference.
+type formatFlag struct {
+	output *Output
+	cmd    *cobra.Command
+}
+
+func (f *formatFlag) Type() string   { return "string" }
+func (f *formatFlag) String() string { return f.output.Format }
+
+func (f *formatFlag) Set(format string) error {
+	if s, ok := f.cmd.OutOrStdout().(*stream); ok {
+		s.all.wide = format == "wide"
+	}
+	if format == "wide" {
+		format = "table"
+	}
+	f.output.Format = format
+	return nil
 }
 
 // Check is for commands that do something before they print.
 func (o *Output) Check() error {
 	if o.Format != "table" && o.Format != "json" {
-		return Usagef("--output %s: use table or json", o.Format)
+		return Usagef("--output %s: use table or json, or wide for all columns", o.Format)
 	}
 	return nil
 }
@@ -46,19 +65,6 @@ func (o *Output) Print(cmd *cobra.Command, v any, table func()) error {
 	e := json.NewEncoder(cmd.OutOrStdout())
 	e.SetIndent("", "  ")
 	return e.Encode(v)
-}
-
-// Table prints aligned columns; the first row is the heading.
-func Table(out io.Writer, rows [][]string) {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	for _, r := range rows {
-		shown := make([]string, len(r))
-		for i := range r {
-			shown[i] = Plain(r[i])
-		}
-		fmt.Fprintln(w, strings.Join(shown, "\t"))
-	}
-	w.Flush()
 }
 
 // Plain is a text that anybody may have written, for a terminal: what is no character to be seen stands there as its escape.

@@ -28,6 +28,7 @@ func SurviveClosedPipes() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPI
 type streams struct {
 	stdout, stderr *stream
 	clock          clock
+	wide           bool // -o wide: tables are not fitted to a terminal
 }
 
 type streamsKey struct{}

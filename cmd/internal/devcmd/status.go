@@ -54,7 +54,7 @@ func printStatus(cmd *cobra.Command, output *command.Output, d *dev.Cluster, s d
 			}
 			rows = append(rows, row)
 		}
-		command.Table(cmd.OutOrStdout(), rows)
+		command.Table(cmd.OutOrStdout(), rows, "DIR", "RAFT", "ID", "COMMIT", "GRPC", "ADMIN", "PID")
 	})
 }
 

@@ -4,8 +4,6 @@ import (
 	"bufio"
 	"context"
 	"fmt"
-	"io"
-	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -127,24 +125,6 @@ func (f *flags) ofThose() string {
 		return ""
 	}
 	return " that match the filters"
-}
-
-// lines writes a table whose rows come one by one.
-type lines struct {
-	out    io.Writer
-	headed bool
-}
-
-const columns = "%-19.19s  %-24s  %-12s  %-20s  %5s  %s\n"
-
-func (l *lines) write(x *deadletter.Letter) error {
-	if !l.headed {
-		l.headed = true
-		fmt.Fprintf(l.out, columns, "DIED", "TOPIC", "TAG", "KEYS", "TRIES", "BODY")
-	}
-	_, err := fmt.Fprintf(l.out, columns, when.Zoned(x.Died), command.OrDash(clip(x.Topic, 24)), command.OrDash(clip(x.Tag, 12)), command.OrDash(clip(x.Keys, 20)),
-		strconv.Itoa(int(x.Attempts)), excerpt(x, 60))
-	return err
 }
 
 func newExport(env command.Environment) *cobra.Command {

@@ -3,29 +3,31 @@ package dlq
 import (
 	"bufio"
 	"context"
-	"fmt"
 	"io"
-	"strconv"
 	"strings"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/admin/deadletter"
 	"github.com/raftmq/raftmq/internal/msgformat"
-	"github.com/raftmq/raftmq/internal/when"
 )
 
 // list writes the first limit dead letters, or all for 0, as a table or as JSON lines.
 func list(ctx context.Context, history *deadletter.History, out io.Writer, asTable bool, limit int) (count int, err error) {
 	w := bufio.NewWriter(out)
 	encoder := msgformat.NewEncoder(w)
+	table := newLetterTable(out, w, "%-19s  %-24s  %-12s  %-20s  %5s  %-61s  %s\n", [][]string{{"DIED", "TOPIC", "TAG", "KEYS", "TRIES", "BODY", "RESENT"}})
+	defer table.endPage()
 	err = history.Reader.Read(ctx, func(all []deadletter.Found) (err error) {
 		if limit > 0 {
 			all = all[:min(len(all), limit-count)]
 		}
 		for _, l := range history.List(ctx, all) {
 			if asTable {
-				writeRow(w, &l, count == 0)
-			} else if err := encoder.Encode(l); err != nil {
+				err = table.add(&l.Letter, resentCell(&l))
+			} else {
+				err = encoder.Encode(l)
+			}
+			if err != nil {
 				return err
 			}
 			count++
@@ -38,16 +40,10 @@ func list(ctx context.Context, history *deadletter.History, out io.Writer, asTab
 	return count, err
 }
 
-// writeRow writes one row of the table. Flush reports write errors.
-func writeRow(w *bufio.Writer, l *deadletter.Listed, withHeader bool) {
-	const columns = "%-19.19s  %-24s  %-12s  %-20s  %5s  %-61s  %s\n"
-	if withHeader {
-		fmt.Fprintf(w, columns, "DIED", "TOPIC", "TAG", "KEYS", "TRIES", "BODY", "RESENT")
+// resentCell says where a dead letter was resent.
+func resentCell(l *deadletter.Listed) string {
+	if len(l.Resent) == 0 && l.ResentUnknown {
+		return "?"
 	}
-	resent := strings.Join(l.Resent, ",")
-	if resent == "" && l.ResentUnknown {
-		resent = "?"
-	}
-	fmt.Fprintf(w, columns, when.Zoned(l.Died), command.OrDash(clip(l.Topic, 24)), command.OrDash(clip(l.Tag, 12)), command.OrDash(clip(l.Keys, 20)),
-		strconv.Itoa(int(l.Attempts)), excerpt(&l.Letter, 60), command.OrDash(resent))
+	return command.OrDash(strings.Join(l.Resent, ","))
 }

@@ -77,10 +77,12 @@ that were already resent, so it is safe to repeat; --again sends them anyway.`,
 func report(ctx context.Context, s *deadletter.Resender, cmd *cobra.Command, output *command.Output) error {
 	show := func(*deadletter.Letter) error { return nil }
 	out := bufio.NewWriter(cmd.OutOrStdout())
+	table := newLetterTable(cmd.OutOrStdout(), out, "%-19s  %-24s  %-12s  %-20s  %5s  %s\n", [][]string{{"DIED", "TOPIC", "TAG", "KEYS", "TRIES", "BODY"}})
 	if s.Dry && output.Format == "table" {
-		show = (&lines{out: out}).write
+		show = func(l *deadletter.Letter) error { return table.add(l) }
 	}
 	err := s.Run(ctx, show)
+	table.endPage()
 	out.Flush()
 	o := outcome{DryRun: s.Dry}
 	o.Sent, o.Before = s.Sent()

@@ -119,7 +119,7 @@ func printLag(queues []queueLag, out io.Writer) {
 			number(q.Backlog.InFlight), number(q.Backlog.Retrying), number(q.Removed), status,
 		})
 	}
-	command.Table(out, rows)
+	command.Table(out, rows, "MAX OFFSET", "CLIENT", "OFFSET", "IN FLIGHT", "RETRYING", "WAITS FOR", "REMOVED")
 }
 
 func parts(b offset.Backlog) string {

@@ -46,7 +46,9 @@ func newListPeers(env command.Environment) *cobra.Command {
 				return err
 			}
 			rows := peerRows(f, a.Group)
-			return output.Print(cmd, rows, func() { command.Table(cmd.OutOrStdout(), peerTable(rows)) })
+			return output.Print(cmd, rows, func() {
+				command.Table(cmd.OutOrStdout(), peerTable(rows), "COMMIT", "LAST LOG", "APPLIED", "ADDRESS", "TERM")
+			})
 		},
 	}
 	a.Add(cmd, env)
