@@ -23,6 +23,8 @@ const (
 	readingTime = 12 * time.Second
 	// commandTimeout covers a resize, which pauses its topic for over a minute.
 	commandTimeout = 5 * time.Minute
+	// shownDir stands for the temporary directory in the pages.
+	shownDir = "/home/you"
 	// javaOptions make a JVM start sooner.
 	javaOptions = "JDK_JAVA_OPTIONS=-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
 )
@@ -128,7 +130,7 @@ func (s *session) execute(ctx context.Context, c transcript.Command) (string, er
 	if shell.ProcessState.ExitCode() != c.ExitCode() {
 		return string(out), fmt.Errorf("%s: %w, want exit code %d:\n%s", c.Line, cmp.Or(err, errors.New("succeeded")), c.ExitCode(), out)
 	}
-	output := noise.ReplaceAllString(string(out), "")
+	output := strings.ReplaceAll(noise.ReplaceAllString(string(out), ""), s.dir, shownDir)
 	if output != "" && !strings.HasSuffix(output, "\n") {
 		output += "\n"
 	}

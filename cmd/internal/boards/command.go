@@ -11,7 +11,7 @@ import (
 // New makes the command raftmq generate.
 func New(command.Environment) *cobra.Command {
 	return command.Group("generate", "Generate a Grafana dashboard, Prometheus alert rules or an HAProxy configuration", `  raftmq generate grafana > raftmq.json
-  raftmq generate alerts > raftmq.rules.yaml`,
+  raftmq generate alerts > rules.yaml`,
 		printing("grafana", "Print a Grafana dashboard", `Print a Grafana dashboard as JSON, for Dashboards → New → Import or a provisioning directory. It needs a
 Prometheus that scrapes /metrics on every node's admin port, and covers all clusters and broker groups found
 there.`, writeDashboard),
