@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -61,8 +62,11 @@ func TestTestsDoNotSleep(t *testing.T) {
 // the package that holds it.
 func TestApplyHasNoOutsideInputs(t *testing.T) {
 	banned := []string{"math/rand", "math/rand/v2", "crypto/rand", "os", "net", "net/http"}
+	// These use the clock only to pace checkpoints and the key index, which are local to a member.
+	mayReadClock := []string{"broker/state/checkpoint.go", "broker/state/checkpoint_cost.go", "broker/state/keys.go"}
+	clock := regexp.MustCompile(`\btime\.(Now|Since|Until)\b|(?m)^(import |\t)[\w.]+ "time"$`) // or an import under another name
 	for _, s := range sources(t) {
-		if s.pkg != "broker/state" || s.test {
+		if !strings.HasPrefix(s.path, "broker/state/") || s.test {
 			continue
 		}
 		for _, imp := range s.imports {
@@ -72,7 +76,7 @@ func TestApplyHasNoOutsideInputs(t *testing.T) {
 				}
 			}
 		}
-		if strings.Contains(s.path, "apply") && strings.Contains(s.text, "time.Now(") {
+		if clock.MatchString(s.text) && !slices.Contains(mayReadClock, s.path) {
 			t.Errorf("%s reads the clock", s.path)
 		}
 	}
