@@ -89,10 +89,10 @@ func TestEachInstanceHasItsFilterAndSkipsAreCounted(t *testing.T) {
 		"filter in the pull": {"Aa", "Aa || BB", 0, []any{"sysFlag", protocol.PullSubscription, "subscription", "Aa"}, "Aa"},
 		"the client filters": {"Aa", "Aa || BB", 0, []any{"subVersion", 3}, "other BB Aa BB"},
 	} {
-		if testing.Short() && name != "tags" {
-			continue
-		}
 		t.Run(name, func(t *testing.T) {
+			if testing.Short() && name != "tags" {
+				t.Skip("one case is enough for -short")
+			}
 			three(t, func(t *testing.T, g *testGroup, leader int) {
 				for _, tag := range []string{"other", "BB", "Aa", "BB"} {
 					g.send(leader, "T", 0, "TAGS\x01"+tag+"\x02", tag, protocol.Success)
@@ -159,35 +159,37 @@ func TestInstancesWithOtherTopicsOrModelsDoNotInterfere(t *testing.T) {
 // After each step, offsets from before the reset arrive by every path. The leader changes after one of the steps.
 func TestNoLateCommitUndoesAReset(t *testing.T) {
 	for failAfter := range 5 {
-		if testing.Short() && failAfter != 1 {
-			continue
-		}
-		resetGroup(t, func(t *testing.T, g *testGroup, leader int) {
-			owner, slow := instance(g, "owner").declare("CLUSTERING", "*", 1, 0, 1, 2), instance(g, "slow").declare("CLUSTERING", "*", 1, 0, 1, 2)
-			reset := func() { g.reset(leader, "map[{RaftNode00 0 T}:3]", "queueId", 0, "offset", 3, "raftmqResetId", 7) }
-			want := int64(3)
-			for i, step := range []func(){
-				reset,
-				func() { owner.wantPull(leader, 10, protocol.PullOffsetMoved, 3) },
-				func() { owner.wantPull(leader, 3, protocol.Success, 5) },
-				func() { slow.wantPull(leader, 10, protocol.PullOffsetMoved, 3) },
-				func() { owner.wantPull((leader+1)%3, 5, protocol.Success, 7); owner.commitOneway(leader, 6); want = 6 },
-				reset, // a repetition
-			} {
-				if step(); i == failAfter {
-					leader = g.replaceLeader(leader)
-					owner.declare("CLUSTERING", "*", 1, 0, 1, 2)
-					slow.declare("CLUSTERING", "*", 1, 0, 1, 2)
-					if i == 1 { // the response may have been lost
-						step()
-					}
-				}
-				owner.commitOneway(leader, 10)
-				owner.commitOneway((leader+1)%3, 10)
-				slow.ask(leader, 15, fields("consumerGroup", "g", "topic", "T", "queueId", 0, "commitOffset", 10), nil)
-				g.wantOffset(leader, want)
+		t.Run(fmt.Sprint("fail-over after step ", failAfter), func(t *testing.T) {
+			if testing.Short() && failAfter != 1 {
+				t.Skip("one step is enough for -short")
 			}
-			owner.wantPull(leader, 7, protocol.Success, 9)
+			resetGroup(t, func(t *testing.T, g *testGroup, leader int) {
+				owner, slow := instance(g, "owner").declare("CLUSTERING", "*", 1, 0, 1, 2), instance(g, "slow").declare("CLUSTERING", "*", 1, 0, 1, 2)
+				reset := func() { g.reset(leader, "map[{RaftNode00 0 T}:3]", "queueId", 0, "offset", 3, "raftmqResetId", 7) }
+				want := int64(3)
+				for i, step := range []func(){
+					reset,
+					func() { owner.wantPull(leader, 10, protocol.PullOffsetMoved, 3) },
+					func() { owner.wantPull(leader, 3, protocol.Success, 5) },
+					func() { slow.wantPull(leader, 10, protocol.PullOffsetMoved, 3) },
+					func() { owner.wantPull((leader+1)%3, 5, protocol.Success, 7); owner.commitOneway(leader, 6); want = 6 },
+					reset, // a repetition
+				} {
+					if step(); i == failAfter {
+						leader = g.replaceLeader(leader)
+						owner.declare("CLUSTERING", "*", 1, 0, 1, 2)
+						slow.declare("CLUSTERING", "*", 1, 0, 1, 2)
+						if i == 1 { // the response may have been lost
+							step()
+						}
+					}
+					owner.commitOneway(leader, 10)
+					owner.commitOneway((leader+1)%3, 10)
+					slow.ask(leader, 15, fields("consumerGroup", "g", "topic", "T", "queueId", 0, "commitOffset", 10), nil)
+					g.wantOffset(leader, want)
+				}
+				owner.wantPull(leader, 7, protocol.Success, 9)
+			})
 		})
 	}
 }

@@ -33,10 +33,10 @@ func TestAProcessThatStartsAfterAResetSeeksAndCommits(t *testing.T) {
 		"without a heartbeat":             {unregisters, ""},
 		"with the same id, after a crash": {crashes(130 * time.Second), "first"},
 	} {
-		if testing.Short() && name != "with the same id" {
-			continue
-		}
 		t.Run(name, func(t *testing.T) {
+			if testing.Short() && name != "with the same id" {
+				t.Skip("one case is enough for -short")
+			}
 			resetGroup(t, func(t *testing.T, g *testGroup, leader int) {
 				first := instance(g, "first").declare("CLUSTERING", "*", 1, leader)
 				g.reset(leader, "map[{RaftNode00 0 T}:3]", "queueId", 0, "offset", 3)

@@ -146,6 +146,16 @@ func TestACheckpointHasItsSpace(t *testing.T) {
 // TestCrashAtEveryStep cuts the power at every file operation of a run with checkpoints, boundaries, retention and a deleted topic. The log is durable
 // to its last append; whatever else is found, the member comes to the same state as one that never crashed.
 func TestCrashAtEveryStep(t *testing.T) {
+	t.Run("even steps", func(t *testing.T) { crashAtEverySecondStep(t, 0) })
+	t.Run("odd steps", func(t *testing.T) {
+		if testing.Short() {
+			t.Skip("the even steps are enough for -short")
+		}
+		crashAtEverySecondStep(t, 1)
+	})
+}
+
+func crashAtEverySecondStep(t *testing.T, parity int) {
 	type crash struct {
 		name    string
 		fs      *vfs.Mem
@@ -167,7 +177,7 @@ func TestCrashAtEveryStep(t *testing.T) {
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		if step++; testing.Short() && step%2 != 0 {
+		if step++; step%2 != parity {
 			return nil
 		}
 		c := crash{name: fmt.Sprintf("%d: %v %s", step, op.Kind, op.Path), fs: m.fs.CrashClone(rng), realDir: vfs.MemDir(t), images: maps.Clone(m.host.images), last: m.host.log.LastIndex()}

@@ -216,7 +216,6 @@ func TestRetentionBeyondTheLogNeedsATier(t *testing.T) {
 	})
 }
 
-// skipLong skips a test that takes a second of CPU or more, in short runs and with the race detector.
 func TestUnacknowledgedMessageDelaysExpiryAndThenBecomesADeadLetter(t *testing.T) {
 	race.SkipLong(t)
 	withAndWithoutTier(t, 1, func(g *group) {

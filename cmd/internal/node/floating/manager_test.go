@@ -265,33 +265,34 @@ func TestClosedConnectionsAreForgotten(t *testing.T) {
 
 // TestRandomFaults: whatever has happened before, each address settles on one healthy node while those are a majority.
 func TestRandomFaults(t *testing.T) {
-	seeds := uint64(5)
-	if testing.Short() {
-		seeds = 1
-	}
-	for seed := range seeds {
-		onLAN(t, []string{"ab", "bc", "ca", "ab", "c"}, func(l *lan) {
-			random := rand.New(rand.NewPCG(seed, 0))
-			for range 4 {
-				victims, kinds := random.Perm(len(l.nodes))[:random.IntN(5)], random.Perm(len(faults))
-				for i, victim := range victims {
-					faults[kinds[i]].begin(l.nodes[victim])
-					l.pass(time.Duration(random.Int64N(int64(2 * timeout))))
-				}
-				if len(victims) <= 2 {
-					l.pass(faultTicks*tick + (probationMax/2+2)*timeout) // at most four losses have lengthened a probation
-					for owner, holder := range l.holders() {
-						at := slices.IndexFunc(l.nodes, func(m *machine) bool { return m.Name == holder })
-						if at < 0 || slices.Contains(victims, at) || (at != owner && !slices.Contains(victims, owner)) {
-							l.t.Fatalf("seed %d: faults %v on %v leave the holders %v", seed, kinds, victims, l.holders())
+	for seed := range uint64(5) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			if testing.Short() && seed > 0 {
+				t.Skip("one seed is enough for -short")
+			}
+			onLAN(t, []string{"ab", "bc", "ca", "ab", "c"}, func(l *lan) {
+				random := rand.New(rand.NewPCG(seed, 0))
+				for range 4 {
+					victims, kinds := random.Perm(len(l.nodes))[:random.IntN(5)], random.Perm(len(faults))
+					for i, victim := range victims {
+						faults[kinds[i]].begin(l.nodes[victim])
+						l.pass(time.Duration(random.Int64N(int64(2 * timeout))))
+					}
+					if len(victims) <= 2 {
+						l.pass(faultTicks*tick + (probationMax/2+2)*timeout) // at most four losses have lengthened a probation
+						for owner, holder := range l.holders() {
+							at := slices.IndexFunc(l.nodes, func(m *machine) bool { return m.Name == holder })
+							if at < 0 || slices.Contains(victims, at) || (at != owner && !slices.Contains(victims, owner)) {
+								l.t.Fatalf("seed %d: faults %v on %v leave the holders %v", seed, kinds, victims, l.holders())
+							}
 						}
 					}
+					for i, victim := range victims {
+						faults[kinds[i]].end(l.nodes[victim])
+						l.pass(time.Duration(random.Int64N(int64(timeout))))
+					}
 				}
-				for i, victim := range victims {
-					faults[kinds[i]].end(l.nodes[victim])
-					l.pass(time.Duration(random.Int64N(int64(timeout))))
-				}
-			}
+			})
 		})
 	}
 }
