@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"testing"
@@ -49,6 +50,9 @@ type Options struct {
 	// RealFiles says that the nodes keep all their files in RealDir, which is then in memory only if there is much room.
 	RealFiles     bool
 	ClientTimeout time.Duration // default 5 s
+	// Deadline is the virtual time after which a cluster that is still open ends the test program, with the stacks of all
+	// goroutines. The default is four hours, since some tests wait out a lease of three.
+	Deadline time.Duration
 }
 
 // Layout adds the nodes and broker groups to an empty cluster.
@@ -104,6 +108,7 @@ type Cluster struct {
 	Patience time.Duration
 
 	options     Options
+	deadline    *time.Timer
 	cancel      context.CancelFunc
 	running     sync.WaitGroup
 	nameServers map[string]func() // stops the one at an address
@@ -125,6 +130,7 @@ func New(t *testing.T, o Options) *Cluster {
 		Patience: 3 * time.Minute, options: o, nameServers: map[string]func(){},
 	}
 	c.Ctx, c.cancel = context.WithCancel(context.Background())
+	c.deadline = panicAfter(t, cmp.Or(o.Deadline, 4*time.Hour))
 	c.Net.SetDefaultLatency(Hop)
 	if o.Layout == nil {
 		o.Layout = Shared(3, 3)
@@ -135,11 +141,21 @@ func New(t *testing.T, o Options) *Cluster {
 	return c
 }
 
+// panicAfter ends a test that hangs. Raft's timers keep virtual time running, so synctest would see no deadlock, and
+// only a panic can end a test whose own goroutine is blocked.
+func panicAfter(t *testing.T, limit time.Duration) *time.Timer {
+	return time.AfterFunc(limit, func() {
+		debug.SetTraceback("all")
+		panic(fmt.Sprintf("%s has not ended after %v of virtual time", t.Name(), limit))
+	})
+}
+
 // Close stops everything, and waits for it.
 func (c *Cluster) Close() {
 	c.Net.HealAll()
 	c.cancel()
 	c.running.Wait()
+	c.deadline.Stop()
 }
 
 // Go runs f on a goroutine for which Close waits. f must return when Ctx ends.
