@@ -24,6 +24,7 @@ jobs:
       - uses: actions/setup-go@v5.5.0
         with:
           go-version-file: go.mod
+      - run: scripts/vulncheck.sh latest
       - run: sudo apt-get update && sudo apt-get install -y debian-archive-keyring
       - run: make packages VERSION="${GITHUB_REF_NAME#v}"
       - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." $(find dist -maxdepth 1 -type f)
