@@ -92,7 +92,7 @@ machines() {
   [ "$root" = 0 ] || fail "it needs root, to start machines"
   step "two releases, a Debian and a stock client"
   make -s packages ARCH="$arch" DESKTOP="$desktop" VERSION=0.9.1 >/dev/null
-  make -s packages ARCH="$arch" DESKTOP="$desktop" >/dev/null
+  make -s packages ARCH="$arch" DESKTOP="$desktop" VERSION=0.9.0 >/dev/null
   [ -n "${DEBIAN-}" ] || mmdebstrap --quiet --variant=minbase --include=systemd,systemd-sysv,dbus bookworm "$work/debian"
   export DEBIAN=${DEBIAN-$work/debian}
   scripts/compat-pair.sh go build
