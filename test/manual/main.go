@@ -74,15 +74,16 @@ var pages = map[string]string{
 
 func main() {
 	record := flag.Bool("record", false, "write the output into the pages instead of checking it")
+	released := flag.Bool("released", false, "the pages are those of an earlier release: accept additions to their output")
 	flag.Parse()
-	if err := run(flag.Args(), *record); err != nil {
+	if err := run(flag.Args(), *record, *released); err != nil {
 		fmt.Fprintln(os.Stderr, "FAIL:", err)
 		os.Exit(1)
 	}
 	fmt.Println("PASS")
 }
 
-func run(names []string, record bool) error {
+func run(names []string, record, released bool) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	binary := os.Getenv("TEST_BINARY")
@@ -107,7 +108,7 @@ func run(names []string, record bool) error {
 	var failures []error
 	for _, name := range names {
 		fmt.Println("===", name)
-		if err := runPage(ctx, &session{binary: binary, recording: record}, name); err != nil {
+		if err := runPage(ctx, &session{binary: binary, recording: record, released: released}, name); err != nil {
 			failures = append(failures, fmt.Errorf("%s: %w", name, err))
 		}
 	}

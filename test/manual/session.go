@@ -44,6 +44,7 @@ var (
 type session struct {
 	binary    string
 	recording bool
+	released  bool // the page is that of an earlier release
 
 	dir     string
 	exports string // declares the variables that the page has exported so far
@@ -98,10 +99,13 @@ func (s *session) follow(ctx context.Context, c transcript.Command) (output stri
 	if strings.HasPrefix(c.Line, "raftmq server") {
 		run = func(ctx context.Context, c transcript.Command) (string, error) { return s.startServer(ctx, c.Line) }
 	}
-	compare := !s.recording && !dependsOnMachine.MatchString(c.Line)
+	outputCounts, compare := !s.recording && !dependsOnMachine.MatchString(c.Line), c.Compare
+	if s.released {
+		compare = c.CompareWithRelease
+	}
 	for deadline := time.Now().Add(patience); ; {
-		if output, err = run(ctx, c); err == nil && compare {
-			err = c.Compare(output)
+		if output, err = run(ctx, c); err == nil && outputCounts {
+			err = compare(output)
 		}
 		repeatable := showsState.MatchString(c.Line) || javaTimeout.MatchString(output)
 		if err == nil || !repeatable || time.Now().After(deadline) {

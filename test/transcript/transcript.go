@@ -92,6 +92,27 @@ func (c Command) Compare(output string) error {
 	return fmt.Errorf("%s printed:\n%sbut the page shows:\n%sif the change is intended, record the page again (docs/testing.md#the-manual)", c.Line, output, c.Output)
 }
 
+// CompareWithRelease is Compare for a page of an earlier release. A later release may add lines, columns at the end of
+// a line, and fields at the end of a JSON object.
+func (c Command) CompareWithRelease(output string) error {
+	printed := shape(output)
+	for _, want := range slices.Backward(shape(c.Output)) { // a line is matched before any line that is its prefix
+		i := slices.IndexFunc(printed, func(line string) bool { return extends(line, want) })
+		if i < 0 {
+			return fmt.Errorf("%s printed:\n%sbut the released page shows:\n%sthis line is missing: %s", c.Line, output, c.Output, want)
+		}
+		printed = slices.Delete(printed, i, i+1)
+	}
+	return nil
+}
+
+func extends(line, old string) bool {
+	if fields, isObject := strings.CutSuffix(old, "}"); isObject {
+		return strings.HasPrefix(line, fields)
+	}
+	return line == old || strings.HasPrefix(line, old+" ")
+}
+
 // Record writes one output for each command of a transcript into a page, and into its Chinese translation if it has
 // one.
 func Record(page string, index int, outputs []string) error {

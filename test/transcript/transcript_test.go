@@ -88,3 +88,22 @@ func TestShape(t *testing.T) {
 		}
 	}
 }
+
+func TestALaterReleaseMayOnlyAddOutput(t *testing.T) {
+	for _, tt := range []struct {
+		name, released, printed string
+		accepted                bool
+	}{
+		{"a last column", "TOPIC  LAG\norders  3\n", "TOPIC  LAG  HELD\norders  4  -\n", true},
+		{"a line", "created\n", "note\ncreated\n", true},
+		{"a last field", `{"a":1}` + "\n", `{"a":1,"b":2}` + "\n", true},
+		{"lines that begin alike", "a\na b\n", "a c\na b\n", true},
+		{"an inserted column", "TOPIC  LAG\n", "TOPIC  HELD  LAG\n", false},
+		{"a longer word", "TOPIC  LAG\n", "TOPIC  LAGS\n", false},
+		{"one of two equal lines", "sent 1\nsent 2\n", "sent 1\n", false},
+	} {
+		if err := (Command{Output: tt.released}).CompareWithRelease(tt.printed); (err == nil) != tt.accepted {
+			t.Errorf("%s: %v", tt.name, err)
+		}
+	}
+}
