@@ -10,19 +10,33 @@ permissions:
   contents: read
 
 jobs:
+  first:
+    strategy:
+      matrix:
+        stages: [test, lint]
+    uses: ./.github/workflows/make.yml
+    with:
+      stages: ${{ matrix.stages }}
+
   checks:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 90
-    container:
-      image: golang:1.26-bookworm
-      options: --privileged --init # the tests create network namespaces and mount loop devices
-    steps:
-      - uses: actions/checkout@v4.2.2
-        with:
-          fetch-depth: 0 # the upgrade tests build earlier releases
-      - uses: actions/setup-node@v4.4.0
-        with:
-          node-version: 20
-      - uses: mamba-org/setup-micromamba@v2.0.5
-      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: .ci/run
+    needs: first
+    strategy:
+      fail-fast: false
+      matrix:
+        stages:
+          - race-broker race fuzz-wire
+          - rest scenarios combinations contract
+          - sim sweeps
+          - clients commands console s3 released-manual
+          - clients remoting grpc failover
+          - cluster upgrade
+          - cross release vulnerabilities
+    uses: ./.github/workflows/make.yml
+    with:
+      stages: ${{ matrix.stages }}
+
+  last:
+    needs: checks
+    uses: ./.github/workflows/make.yml
+    with:
+      stages: completeness

@@ -13,7 +13,7 @@ func SkipSlow(t testing.TB) {
 	}
 }
 
-// SkipLong is SkipSlow, and also skips the test under -short. Its package needs a stage that has neither.
+// SkipLong is SkipSlow, and also skips the test under -short.
 func SkipLong(t testing.TB) {
 	t.Helper()
 	SkipSlow(t)

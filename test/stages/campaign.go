@@ -25,6 +25,7 @@ func search(full bool) []phase {
 		{lanes: 2, stages: withOwnPorts(realTimeStages()), background: virtualTimeStages(seeds)},
 		{lanes: 1, stages: []stage{
 			{name: "rounds", script: sampled("SCALE=0.2 PARTS='cluster sim sweeps' ") + "scripts/campaign.sh " + cmp.Or(os.Getenv("HOURS"), hours)},
+			{name: "stress", tests: &goTest{env: lessGC, flags: "-short -timeout 2h -count=" + seeds(20), packages: shortTests.tests.packages}},
 			{name: "mutants", script: "scripts/mutants.sh" + sampled(" -sample 40")},
 			{name: "latency", script: sampled("ONLY=V$(shuf -n1 -e 1 2 3 4 5 6 7 8 10)_ ") + "scripts/measure/availability.sh 5"},
 			{name: "failover-table", script: "scripts/measure/failover.sh count=1 table" +
@@ -98,7 +99,8 @@ func virtualTimeStages(seeds func(all int) string) []stage {
 		{name: "combination-histories", tests: &goTest{flags: "-timeout 60m -run TestHistories", packages: "./cmd/internal/histories",
 			args: "-histories " + seeds(100)}},
 		{name: "manual", tests: &goTest{flags: "-timeout 60m -run TestManual", packages: "./cmd/internal/histories", args: "-whole-manual"}},
-		{name: "long-retention", tests: &goTest{flags: "-timeout 60m -run '" + hoursOfRetention + "'", packages: "./test/tier"}},
+		{name: "long-retention", tests: &goTest{packages: "./test/tier",
+			flags: "-timeout 60m -run 'TestUnacknowledgedMessageDelaysExpiry|TestShortenedRetentionCanBeUndoneForAWhile'"}},
 		{name: "apply-many", tests: &goTest{flags: "-timeout 60m -run TestApplySurvives", packages: "./cmd/internal/contract", args: "-declared-topics 10000"}},
 		{name: "catalog-losses", tests: &goTest{flags: "-timeout 60m -run TestRepeatedLosses", packages: "./test/catalog", args: "-losses " + seeds(50)}},
 		{name: "resize-histories", tests: &goTest{flags: "-timeout 60m -run TestResizeHistories", packages: "./test/catalog", args: "-resizes " + seeds(10)}},

@@ -1,9 +1,9 @@
-// Command stages runs the project's checks for "make test", "make ci" and "make campaign", and reports how long each
-// took.
+// Command stages runs the project's checks for "make test", "make changed", "make stress", "make ci" and
+// "make campaign", and reports how long each took.
 //
 // # What it is not
 //
-// It checks nothing itself. Every stage is a "go test" command or a script that also runs alone; docs/testing.md
+// It tests nothing itself. Every stage is a "go test" command or a script that also runs alone; docs/testing.md
 // describes them.
 //
 // # Flow
@@ -14,12 +14,18 @@
 // failures.go ends the report with the names and messages of failed tests and subtests. journal.go lets an interrupted
 // campaign resume, and budget.go limits its time.
 //
+// inventory.go finds the tests in the source, and ledger.go records which of them each stage ran. From the two,
+// completeness.go derives what "make test" has left for later stages, and what no stage has run. change.go finds the
+// packages and tests that a change affects.
+//
 // # Invariants
 //
-//  1. A failed stage does not stop the others, so one run shows every failure. No stage is ever run a second time.
+//  1. Only the build, the short tests and lint stop a run when they fail. Otherwise one run shows every failure. No
+//     stage is ever run a second time.
 //  2. Work that keeps a core busy runs beside the suites of real processes only at the lowest priority, and only if it
 //     has no deadline in real time.
 //  3. All stages build with the same flags, except for the race detector and the fuzzer, so they share the build cache.
+//  4. Every test runs in a stage of CI, or elsewhere.txt says where it runs.
 //
 // # Concurrency
 //

@@ -21,6 +21,8 @@ type goTest struct {
 	flags    string // of "go test"
 	packages string
 	args     string // flags that the tests declare
+	// remainder leaves out the tests that "make test" has completed, and those that elsewhere.txt gives another place.
+	remainder bool
 }
 
 func (g *goTest) command() string {
@@ -31,6 +33,21 @@ func (g *goTest) command() string {
 	// The lint stage runs go vet.
 	return strings.Join(strings.Fields(strings.Join([]string{g.env, "go test", dir, "-count=1 -vet=off", g.flags, g.packages, g.args}, " ")), " ")
 }
+
+// only narrows the command to the packages and the names of some tests. It returns nil if there are none.
+func (g goTest) only(tests []testID) *goTest {
+	if len(tests) == 0 {
+		return nil
+	}
+	var packages, names []string
+	for _, id := range tests {
+		packages, names = append(packages, id.pkg), append(names, id.name)
+	}
+	g.packages, g.flags = strings.Join(sortedSet(packages), " "), g.flags+runFlag(sortedSet(names))
+	return &g
+}
+
+func runFlag(names []string) string { return " -run '^(" + strings.Join(names, "|") + ")$'" }
 
 // repeatCommands returns a command for each package that failed. It runs the failed tests, or the whole package if no
 // test is to blame.
@@ -46,7 +63,7 @@ func (g *goTest) repeatCommands(results []testResult) []string {
 		one := *g
 		one.packages = "." + strings.TrimPrefix(pkg, path.Join(module, g.dir))
 		if names := slices.DeleteFunc(failed[pkg], func(name string) bool { return name == "" }); len(names) > 0 {
-			one.flags += " -run '^(" + strings.Join(names, "|") + ")$'"
+			one.flags += runFlag(names)
 		}
 		commands = append(commands, one.command())
 	}
@@ -63,6 +80,21 @@ type testResult struct {
 	took    time.Duration
 	// failures are the failed subtests in the order in which they ended, and then the test itself.
 	failures []failure
+	subtestCounts
+	isProperty bool // it uses package rapid, which tries fewer and shorter cases under -short
+}
+
+type subtestCounts struct{ subtests, skippedSubtests int }
+
+// isComplete reports whether a test has passed, and would do no more without -short.
+func (t testResult) isComplete() bool {
+	return t.outcome == "pass" && t.skippedSubtests == 0 && !t.isProperty
+}
+
+// ran reports whether this is a test that was not skipped, neither as a whole nor in every subtest.
+func (t testResult) ran() bool {
+	allSubtestsSkipped := t.subtests > 0 && t.skippedSubtests == t.subtests
+	return t.name != "" && t.outcome != "skip" && !allSubtestsSkipped
 }
 
 // event is a line of "go test -json"; see "go doc test2json".
@@ -85,6 +117,7 @@ type transcript struct {
 	all      strings.Builder
 	own      map[string][]byte // by the full name of each test or subtest that has not ended
 	failures []failure
+	subtestCounts
 }
 
 func (t *transcript) write(name, output string) {
@@ -144,7 +177,12 @@ func (r *eventReader) handle(e event) {
 		}
 	case "pass", "fail", "skip":
 		if subtest {
-			r.transcriptOf(id).end(e.Test, e.Action)
+			t := r.transcriptOf(id)
+			t.subtests++
+			if e.Action == "skip" {
+				t.skippedSubtests++
+			}
+			t.end(e.Test, e.Action)
 			return
 		}
 		if name == "" {
@@ -163,8 +201,9 @@ func (r *eventReader) end(t testResult) {
 		}
 	}
 	ended.end(t.name, t.outcome)
-	t.failures = ended.failures
+	t.failures, t.subtestCounts = ended.failures, ended.subtestCounts
 	output := ended.all.String()
+	t.isProperty = strings.Contains(output, "[rapid] OK")
 	r.results = append(r.results, t)
 	switch {
 	case t.outcome == "fail":

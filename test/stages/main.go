@@ -7,7 +7,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"strconv"
@@ -18,7 +17,8 @@ import (
 
 const usage = `usage: go run ./test/stages [-list] [-logs DIR] TARGET [STAGE ...]
 
-TARGET is test, checks, ci (test, then checks) or campaign. With names of stages, only those run. Start it in the project's root.
+TARGET is test, checks, ci (test, then checks), changed, stress or campaign. With names of stages, only those run. Start it in the project's root.
+The targets changed and stress compare the work tree with BASE (default: the upstream branch, or else HEAD).
 A campaign takes at most MINUTES (default 90), and resumes when it is started again.
 FULL=1 lifts the limit, and adds all mutants, seeds and fail-overs, and the stages of ci with more repetitions.
 
@@ -27,27 +27,33 @@ FULL=1 lifts the limit, and adds all mutants, seeds and fail-overs, and the stag
 func main() {
 	list := flag.Bool("list", false, "print the stages and their commands instead of running them")
 	logs := flag.String("logs", "", "directory for the output of each stage (default: a temporary one, kept only after a failure)")
+	complete := flag.Bool("completeness", false, "print the tests that ran in no stage of ci, instead of running a target")
 	flag.Usage = func() {
 		fmt.Fprint(flag.CommandLine.Output(), usage)
 		flag.PrintDefaults()
 	}
 	flag.Parse()
+	if *complete {
+		exitOn(checkCompleteness(os.Stdout, openLedger()), 1)
+		return
+	}
 	if flag.NArg() == 0 {
 		flag.Usage()
 		os.Exit(2)
 	}
 	phases, err := plan(flag.Arg(0), flag.Args()[1:])
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(2)
-	}
+	exitOn(err, 2)
 	if *list {
 		printPlan(os.Stdout, phases)
 		return
 	}
-	if err := run(phases, *logs, flag.Arg(0) == "campaign" && flag.NArg() == 1); err != nil {
+	exitOn(run(phases, *logs, flag.Arg(0) == "campaign" && flag.NArg() == 1), 1)
+}
+
+func exitOn(err error, code int) {
+	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
+		os.Exit(code)
 	}
 }
 
@@ -74,11 +80,12 @@ func run(phases []phase, logs string, resumable bool) error {
 		logs = work
 	}
 	program := filepath.Join(work, "raftmq")
-	if err := errors.Join(os.MkdirAll(logs, 0o755), setEnvironment(program)); err != nil {
+	l := openLedger()
+	if err := errors.Join(os.MkdirAll(logs, 0o755), setEnvironment(program), l.share()); err != nil {
 		return err
 	}
 
-	r := runner{out: os.Stdout, logs: logs, began: time.Now(), journal: j}
+	r := runner{out: os.Stdout, logs: logs, began: time.Now(), journal: j, ledger: l}
 	var results []result
 	if budget == 0 {
 		results = r.runPhases(ctx, phases)
@@ -113,12 +120,12 @@ func killProcessesOf(program string) {
 // setEnvironment gives all stages the same build flags (invariant 3), and tells them where the build stage puts the
 // program. With -trimpath, clones in different directories share the build cache, too.
 func setEnvironment(program string) error {
-	flags, err := exec.Command("go", "env", "GOFLAGS").Output()
+	flags, err := outputOf("go", "env", "GOFLAGS")
 	if err != nil {
-		return fmt.Errorf("go env: %w", err)
+		return err
 	}
 	return errors.Join(
-		os.Setenv("GOFLAGS", strings.TrimSpace(string(flags))+" -trimpath -buildvcs=false"),
+		os.Setenv("GOFLAGS", flags+" -trimpath -buildvcs=false"),
 		os.Setenv("CGO_ENABLED", "0"),
 		os.Setenv("TEST_BINARY", program),
 		os.Unsetenv("NAMESRV_ADDR"), // "make dev" tells users to export it, and no stage may reach that cluster

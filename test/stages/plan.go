@@ -14,34 +14,51 @@ func plan(target string, names []string) ([]phase, error) {
 	case "test":
 		phases = quick()
 	case "checks":
-		phases = checks(false)
+		phases = append(checks(false), completeness())
 	case "ci":
-		phases = slices.Concat(quick(), checks(false))
+		phases = append(slices.Concat(quick(), checks(false)), completeness())
+	case "changed", "stress":
+		c, err := findChange()
+		if err != nil {
+			return nil, err
+		}
+		if phases = c.checks(); target == "stress" {
+			phases = c.stress()
+		}
 	case "campaign":
 		phases = []phase{{lanes: 1, stages: []stage{clients}}}
 		if isFull() || len(names) > 0 {
 			phases = slices.Concat(quick(), checks(true))
 		}
 		phases = append(phases, search(isFull())...)
+		for i := range phases {
+			phases[i].gate = false // nobody waits for a campaign, so it shows every failure
+		}
 	default:
-		return nil, fmt.Errorf("unknown target %q: it is test, checks, ci or campaign", target)
+		return nil, fmt.Errorf("unknown target %q: it is test, checks, ci, changed, stress or campaign", target)
 	}
-	phases = slices.Concat([]phase{{lanes: 1, stages: []stage{build}}}, phases)
+	phases = slices.Concat([]phase{{lanes: 1, gate: true, stages: []stage{build}}}, phases)
 	if len(names) == 0 {
 		return phases, nil
 	}
 	return only(phases, names)
 }
 
-// isFull reports whether the campaign runs everything, however long that takes.
+// isFull reports whether a target runs everything, however long that takes.
 func isFull() bool { return os.Getenv("FULL") == "1" }
 
-func only(phases []phase, names []string) ([]phase, error) {
-	var known []string
-	unwanted := func(s stage) bool {
-		known = append(known, s.name)
-		return s.name != build.name && !slices.Contains(names, s.name)
+func namesOf(phases []phase) (names []string) {
+	for _, p := range phases {
+		for _, s := range slices.Concat(p.stages, p.background) {
+			names = append(names, s.name)
+		}
 	}
+	return names
+}
+
+func only(phases []phase, names []string) ([]phase, error) {
+	known := namesOf(phases)
+	unwanted := func(s stage) bool { return s.name != build.name && !slices.Contains(names, s.name) }
 	for i, p := range phases {
 		phases[i].stages, phases[i].background = slices.DeleteFunc(p.stages, unwanted), slices.DeleteFunc(p.background, unwanted)
 	}
@@ -62,18 +79,31 @@ var clients = stage{name: "clients", script: "scripts/clients.sh"}
 // lessGC trades memory for CPU time. The real-time suites do without it, so that their nodes run as users' do.
 const lessGC = "GOGC=400 GOMEMLIMIT=4GiB "
 
-// hoursOfRetention names the two tests that take as long as the rest of test/tier.
-const hoursOfRetention = "TestUnacknowledgedMessageDelaysExpiry|TestShortenedRetentionCanBeUndoneForAWhile"
+// oneProcessor saves tests in virtual time the CPU time of handing goroutines between processors. The histories and
+// the stress tests do without it, because it hides interleavings.
+const oneProcessor = "-cpu 1 "
 
-// quick is "make test". It needs nothing but Go. Other stages run the packages that it leaves out: the suites and tools
-// in test/, and the families of commands, each of which links the whole product. The simulations stand first, so that
-// the run does not end with a long package on one core.
-func quick() []phase {
-	return []phase{{lanes: 1, stages: []stage{
-		{name: "test", tests: &goTest{env: lessGC, flags: "-short -p 3",
-			packages: "./test/sim ./test/simcluster ./test/mutants ./cmd/internal/cli " +
-				"$(go list ./... | grep -v -e /test/ -e /cmd/) $(go list ./cmd/internal/node/... | grep -v /agent)"}},
-	}}}
+// shortTests needs nothing but Go. Other stages run the packages that it leaves out: the suites and tools in test/, and
+// the families of commands, each of which links the whole product. The longest packages stand first, so that the run
+// does not end with one of them on one core.
+var shortTests = stage{name: "test", tests: &goTest{env: lessGC, flags: oneProcessor + "-short -p 3",
+	packages: "./broker ./test/sim ./test/simcluster ./test/mutants ./cmd/internal/cli " +
+		"$(go list ./... | grep -v -e /test/ -e /cmd/) $(go list ./cmd/internal/node/... | grep -v /agent)"}}
+
+// quick is "make test".
+func quick() []phase { return []phase{{lanes: 1, gate: true, stages: []stage{shortTests}}} }
+
+func lint(allReleases bool) phase {
+	script := lessGC + "scripts/lint.sh"
+	if allReleases {
+		script += " -all-releases"
+	}
+	return phase{lanes: 1, gate: true, stages: []stage{{name: "lint", script: script}}}
+}
+
+// completeness checks that the stages before it have run every test.
+func completeness() phase {
+	return phase{lanes: 1, stages: []stage{{name: "completeness", script: "go run ./test/stages -completeness"}}}
 }
 
 // checks is every other kind of check: with the counts of CI, or with those of the campaign.
@@ -92,18 +122,19 @@ func checks(campaign bool) []phase {
 		{name: "race", tests: &goTest{env: raceEnv, flags: "-race -timeout 30m",
 			packages: "$(go list ./... | grep -v -e '/broker$' -e /cmd/ -e /internal/lint -e /test/cluster -e /test/upgrade -e /test/s3" + pick(" -e /bench -e /test/sim -e /test/catalog -e /test/tier -e /test/fulldisk -e /test/light -e /test/priority -e /config", "") + ") ./cmd/internal/node/..."}},
 		clients,
-		{name: "features", tests: &goTest{env: lessGC, flags: "-timeout 20m", packages: "./broker ./proxy ./test/light ./test/priority ./config/..."}},
-		{name: "scenarios", tests: &goTest{env: lessGC, flags: "-timeout 20m -skip 'Histories|" + hoursOfRetention + "'",
+		{name: "rest", tests: &goTest{env: lessGC, flags: oneProcessor + "-timeout 20m", remainder: true,
+			packages: "$(go list ./... | grep -vE '/cmd/|/test/(catalog|tier|fulldisk|cluster|upgrade|s3)$')"}},
+		{name: "scenarios", tests: &goTest{env: lessGC, flags: oneProcessor + "-timeout 20m", remainder: true,
 			packages: "./test/catalog ./test/tier ./test/fulldisk ./cmd/internal/node/agent"}},
 		{name: "combinations", tests: &goTest{flags: "-timeout 20m", packages: "./cmd/internal/histories"}},
-		{name: "contract", tests: &goTest{flags: "-timeout 20m", packages: "./cmd/internal/contract"}},
+		{name: "contract", tests: &goTest{flags: oneProcessor + "-timeout 20m", packages: "./cmd/internal/contract"}},
 		{name: "fuzz-wire", script: lessGC + "scripts/fuzz.sh 3 '^./remoting'"},
 	}, background: []stage{
 		{name: "cross", script: lessGC + "scripts/cross.sh"},
 	}}
 	// These stages mostly wait. Each has its own range of ports.
 	realTime := phase{lanes: 3, stages: []stage{
-		{name: "commands", tests: &goTest{env: pick("", raceEnv), flags: pick("", "-race ") + "-p 3 -timeout 20m",
+		{name: "commands", tests: &goTest{env: pick("", raceEnv), flags: pick("", "-race ") + "-p 3 -timeout 20m", remainder: !campaign,
 			packages: "$(go list ./cmd/... | grep -v -e /histories -e /contract" + pick(" -e /agent", "") + ")"}},
 		{name: "remoting", tests: &goTest{env: `COMPAT_JAVA='4.9.8 5.5.0 spring-2.3.6' COMPAT_CLIENTS=java-5.5.0`,
 			dir: "test/compat", flags: "-timeout 20m", packages: "./..."}},
@@ -116,11 +147,12 @@ func checks(campaign bool) []phase {
 		{name: "s3", tests: &goTest{flags: "-timeout 20m", packages: "./test/s3", args: pick("", "-long")}},
 		{name: "console", tests: &goTest{dir: "test/console", flags: "-timeout 20m", packages: "."}},
 	}, background: []stage{
-		{name: "lint", script: lessGC + "scripts/lint.sh" + pick("", " -all-releases")},
 		{name: "sim", script: lessGC + pick("HISTORIES=33 CUTS=144 SUCCESSIONS=10 GRPC=2 TIER=2 RACE=1 ", "") + "scripts/sim.sh"},
 		{name: "release", script: pick("", "DESKTOP='darwin/amd64 darwin/arm64 windows/amd64' ") + "scripts/packages.sh"},
-		{name: "vulnerabilities", script: lessGC + "scripts/vulncheck.sh"},
+		{name: "vulnerabilities", script: lessGC + "scripts/vulncheck.sh" + pick("", " latest")},
 		{name: "sweeps", script: "scripts/sweeps.sh " + pick("12", "30")},
 	}}
-	return []phase{busy, realTime}
+	// The pages run dev clusters with default timeouts, and expect that no election interferes.
+	manual := phase{lanes: 1, stages: []stage{{name: "released-manual", script: "scripts/released-manual.sh"}}}
+	return []phase{lint(campaign), busy, realTime, manual}
 }

@@ -15,6 +15,7 @@ type phase struct {
 	lanes      int     // how many of the stages run at a time
 	stages     []stage // started in this order, so the longest stand first
 	background []stage // at the lowest priority (invariant 2): in one more lane, and in two once the other stages have ended
+	gate       bool    // if a stage has failed by the end of this phase, no later phase runs
 }
 
 // runner runs stages and prints their progress.
@@ -24,10 +25,11 @@ type runner struct {
 	began time.Time
 
 	journal *journal // nil if the run cannot be resumed
+	ledger  *ledger  // nil outside a git work tree
 }
 
-// runPhases returns a result for every stage, in the order of the plan. Once ctx has ended, the remaining stages fail
-// without starting.
+// runPhases returns a result for every stage, in the order of the plan, up to a gate that stops the run. Once ctx has
+// ended, the remaining stages fail without starting.
 func (r runner) runPhases(ctx context.Context, phases []phase) []result {
 	var results []result
 	for _, p := range phases {
@@ -41,6 +43,9 @@ func (r runner) runPhases(ctx context.Context, phases []phase) []result {
 		r.runLane(ctx, background)
 		backgroundLane.Wait()
 		results = slices.Concat(results, foreground.results, background.results)
+		if p.gate && slices.ContainsFunc(results, func(r result) bool { return r.err != nil }) {
+			break
+		}
 	}
 	if ctx.Err() == nil {
 		if err := r.journal.finish(); err != nil {

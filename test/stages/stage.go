@@ -57,9 +57,8 @@ func (r runner) runStage(ctx context.Context, s stage, nice int) result {
 	log := filepath.Join(r.logs, s.name+".log")
 	faults := &faultWatcher{ctx: ctx}
 	if s.tests != nil {
-		events := newEventReader(r.out)
-		res.cpu, res.err = execute(ctx, s.command()+" -json", nice, log, io.MultiWriter(faults, events))
-		res.tests = events.finish()
+		res.tests, res.cpu, res.err = r.runTests(ctx, s.tests, nice, log, faults)
+		res.err = errors.Join(res.err, r.ledger.record(s.name, res.tests))
 		res.repeat = s.tests.repeatCommands(res.tests)
 	} else {
 		res.cpu, res.err = execute(ctx, s.command(), nice, log, faults)
@@ -85,6 +84,18 @@ func (r runner) runStage(ctx context.Context, s stage, nice int) result {
 	}
 	r.announce(s, "FAILED: "+res.err.Error())
 	return res
+}
+
+// runTests is execute for a "go test" command. It also returns how each test ended.
+func (r runner) runTests(ctx context.Context, g *goTest, nice int, log string, out io.Writer) (_ []testResult, cpu time.Duration, err error) {
+	if g.remainder {
+		if g, err = remainder(*g, r.ledger.read(shortTests.name)); g == nil {
+			return nil, 0, err
+		}
+	}
+	events := newEventReader(r.out)
+	cpu, err = execute(ctx, g.command()+" -json", nice, log, io.MultiWriter(out, events))
+	return events.finish(), cpu, err
 }
 
 func (r runner) announce(s stage, what string) {

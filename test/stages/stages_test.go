@@ -59,6 +59,16 @@ func TestAFailedStageFailsTheRunAndStopsNoOther(t *testing.T) {
 	}
 }
 
+func TestAGateStopsTheRunOnlyAfterAFailure(t *testing.T) {
+	later := phase{lanes: 1, stages: []stage{{name: "later", script: "true"}}}
+	for script, want := range map[string]bool{"true": true, "false": false} {
+		output, passed := runAndReport(t, phase{lanes: 1, gate: true, stages: []stage{{name: "gate", script: script}}}, later)
+		if passed != want || strings.Contains(output, "later begins") != want {
+			t.Errorf("after %q, passed is %v:\n%s", script, passed, output)
+		}
+	}
+}
+
 func TestLanesRunSideBySide(t *testing.T) {
 	// Each stage waits for the files of all three.
 	dir := t.TempDir()
@@ -137,24 +147,20 @@ func TestRepeatCommandsNameOnePackageEach(t *testing.T) {
 	}
 }
 
-func stageNames(t *testing.T, target string, only ...string) (names []string) {
+func stageNames(t *testing.T, target string, only ...string) []string {
 	t.Helper()
 	phases, err := plan(target, only)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, p := range phases {
-		for _, s := range slices.Concat(p.stages, p.background) {
-			names = append(names, s.name)
-		}
-	}
-	return names
+	return namesOf(phases)
 }
 
 func TestEachFullTargetBeginsWithTheSmallerOne(t *testing.T) {
 	t.Setenv("FULL", "1")
 	for _, pair := range [][2]string{{"test", "ci"}, {"ci", "campaign"}} {
 		smaller, larger := stageNames(t, pair[0]), stageNames(t, pair[1])
+		smaller = slices.DeleteFunc(smaller, func(name string) bool { return name == "completeness" }) // it is about CI alone
 		if len(larger) <= len(smaller) || !slices.Equal(smaller, larger[:len(smaller)]) {
 			t.Errorf("%s has %v, %s has %v", pair[0], smaller, pair[1], larger)
 		}
@@ -162,7 +168,7 @@ func TestEachFullTargetBeginsWithTheSmallerOne(t *testing.T) {
 }
 
 func TestStagesAreChosenByName(t *testing.T) {
-	if got, want := stageNames(t, "ci", "lint", "clients"), []string{"build", "clients", "lint"}; !slices.Equal(got, want) {
+	if got, want := stageNames(t, "ci", "lint", "clients"), []string{"build", "lint", "clients"}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 	if _, err := plan("ci", []string{"mutants"}); err == nil || !strings.Contains(err.Error(), `unknown stage "mutants"`) {
