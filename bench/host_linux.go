@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
 
@@ -17,6 +18,17 @@ func processorTime() time.Duration {
 		return 0
 	}
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+}
+
+func readMachineTime() machineTime {
+	fs, err := procfs.NewDefaultFS()
+	if err != nil {
+		return machineTime{}
+	}
+	stat, _ := fs.Stat() // zero if it cannot be read
+	cpu := stat.CPUTotal
+	idle := cpu.Idle + cpu.Iowait
+	return machineTime{total: idle + cpu.User + cpu.Nice + cpu.System + cpu.IRQ + cpu.SoftIRQ + cpu.Steal, idle: idle, stolen: cpu.Steal}
 }
 
 func describeHost(e *Environment) {

@@ -8,6 +8,8 @@ import "time"
 
 func processorTime() time.Duration { return 0 }
 
+func readMachineTime() machineTime { return machineTime{} }
+
 func describeHost(*Environment) {}
 
 func mountOf(string) (device, kind string) { return "", "" }

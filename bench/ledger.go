@@ -17,6 +17,7 @@ type Ledger struct {
 
 	sent, acked, found int64
 	extra              int64 // copies beyond the first
+	missing            int64 // acknowledged and not found
 	early              int64
 	disordered         int64
 	foreign            int64
@@ -85,6 +86,9 @@ func (l *Ledger) Acked(number int64, at time.Duration, queue int, offset int64) 
 	e := l.entryLocked(number)
 	if e.acked == 0 {
 		l.acked++
+		if e.copies == 0 {
+			l.missing++
+		}
 	}
 	e.acked, e.queue, e.offset = at+1, int32(queue), offset
 	// A copy may have been found before. With three or more copies it is not known where all of them lie.
@@ -113,6 +117,9 @@ func (l *Ledger) Found(number int64, queue int, offset int64) (first bool) {
 	}
 	e.first, e.firstQueue = offset, int32(queue)
 	l.found++
+	if e.acked != 0 {
+		l.missing--
+	}
 	if e.acked != 0 && e.acked < l.newest[queue] {
 		l.disordered++
 	}
@@ -135,7 +142,11 @@ func (l *Ledger) Early() {
 }
 
 // Missing is the number of messages that are acknowledged and not found so far.
-func (l *Ledger) Missing() int64 { return l.Checks().Lost }
+func (l *Ledger) Missing() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.missing
+}
 
 // Checks returns the verdict on what was said so far.
 func (l *Ledger) Checks() Checks {

@@ -59,6 +59,9 @@ func TestLedger(t *testing.T) {
 			if got := l.Checks(); got != tt.want {
 				t.Errorf("got %+v, want %+v", got, tt.want)
 			}
+			if got := l.Missing(); got != tt.want.Lost {
+				t.Errorf("%d missing, want %d", got, tt.want.Lost)
+			}
 			if broken := tt.want.Lost+tt.want.Misplaced+tt.want.OutOfOrder > 0; tt.want.Broken() != broken {
 				t.Errorf("Broken() = %v", tt.want.Broken())
 			}

@@ -3,6 +3,7 @@ package bench
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -33,6 +34,8 @@ type Tool struct {
 	Cores float64 `json:"cores"` // CPU seconds a second, user and system
 	// Late is how long after their intended times an open loop gave messages to the network. It is part of their latency.
 	Late *Latency `json:"late,omitempty"`
+	// Interference is nil if the run ended in its warm-up.
+	Interference *Interference `json:"interference,omitempty"`
 }
 
 // Main is the stream that a run is about: acknowledgements or pulls.
@@ -137,10 +140,12 @@ func (r *running) byKind(ctx context.Context) error {
 
 // begin starts the clock of the run and the series of a stream for each name, the first of which is the run's main one.
 func (r *running) begin(streams ...*Recorder) {
+	runtime.GC() // the garbage of the set-up must not cause a collection during the run
 	r.recorders = streams
 	r.start, r.cpuAtStart = time.Now(), processorTime()
 	r.run.Started = r.start.UTC().Truncate(time.Millisecond)
 	r.goBeside(context.Background(), r.sample)
+	r.goBeside(context.Background(), r.watchInterference)
 }
 
 // sample ends a step of every series at its time, until ctx ends.

@@ -118,6 +118,9 @@ func (r *Run) caveats() []string {
 	if r.Tool.Late != nil && r.Settings.Rate > 0 {
 		say("the tool itself was late by p50 %s, p99 %s", micros(r.Tool.Late.P50), micros(r.Tool.Late.P99))
 	}
+	if i := r.Tool.Interference; i != nil {
+		say("%s", i.text())
+	}
 	for _, note := range r.Notes {
 		say("%s", note)
 	}

@@ -59,6 +59,7 @@ func (f *benchFlags) report(cmd *cobra.Command, measure func(context.Context, *b
 	if err != nil {
 		return err
 	}
+	defer collectRarely(f.env.Environ)()
 	ctx, cancel := command.WhileWritable(cmd.Context())
 	defer cancel()
 	context.AfterFunc(ctx, cancel)
