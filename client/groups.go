@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -124,6 +125,8 @@ type Running struct {
 	Orderly bool    // it consumes in order
 	// Subscriptions are its filters, one for each topic.
 	Subscriptions []protocol.SubscriptionData
+	// Held is how many messages it has received and not finished; nil if that is not known.
+	Held *int
 }
 
 // Running asks a connected consumer, through a broker. Not every client answers.
@@ -142,11 +145,23 @@ func (a *Admin) Running(ctx context.Context, group, clientID string) (r Running,
 			r.Queues = append(r.Queues, queueOf(q))
 		}
 		slices.SortFunc(r.Queues, compareQueues)
-		r.Subscriptions = info.SubscriptionSet
+		r.Subscriptions, r.Held = info.SubscriptionSet, heldBy(info)
 		r.Orderly = strings.EqualFold(info.Properties[protocol.PropertyConsumeOrderly], "true")
 		return r, nil
 	}
 	return r, err
+}
+
+// heldBy returns what the proxy has counted for a gRPC consumer, or what another has cached for its queues.
+func heldBy(info *protocol.ConsumerRunningInfo) *int {
+	held, err := strconv.Atoi(info.Properties[protocol.PropertyHeld])
+	if err != nil && len(info.MQTable) == 0 {
+		return nil
+	}
+	for _, q := range info.MQTable {
+		held += int(q.CachedMsgCount)
+	}
+	return &held
 }
 
 // ErrSaysNothing is a consumer that answers without a word about itself: those of RocketMQ's Go client do while they

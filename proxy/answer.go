@@ -58,6 +58,7 @@ type interceptor struct {
 func (i *interceptor) answerUnary(ctx context.Context, req any, info *grpc.UnaryServerInfo, serve grpc.UnaryHandler) (any, error) {
 	ctx, cancel := inTime(ctx)
 	defer cancel()
+	defer connectionOf(ctx).begin().end()
 	var resp any
 	s, err := i.sessions.of(ctx)
 	if err == nil {
@@ -83,6 +84,7 @@ func (i *interceptor) answerStream(srv any, stream grpc.ServerStream, info *grpc
 	if info.FullMethod == sendInfo.FullMethod {
 		return serve(srv, stream) // serveSend calls answerUnary
 	}
+	defer connectionOf(stream.Context()).begin().end()
 	s, err := i.sessions.of(stream.Context())
 	if err == nil {
 		_, err = i.guard(info.FullMethod, func() (any, error) {

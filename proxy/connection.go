@@ -13,7 +13,41 @@ import (
 // end of the connection is the only sign that the answer may have been lost.
 type connection struct {
 	net.Conn
-	closed atomic.Bool
+	closed      atomic.Bool
+	requests    atomic.Int32 // under way
+	multiplexed atomic.Bool  // it has carried several requests at once
+}
+
+// begin counts a request until end is called. It returns c.
+func (c *connection) begin() *connection {
+	if c != nil && c.requests.Add(1) > 1 {
+		c.multiplexed.Store(true)
+	}
+	return c
+}
+
+func (c *connection) end() {
+	if c != nil {
+		c.requests.Add(-1)
+	}
+}
+
+// connectionHistory counts how often the requests of a session have changed their connection.
+type connectionHistory struct {
+	last    atomic.Pointer[connection]
+	changes atomic.Int64
+}
+
+func (h *connectionHistory) note(c *connection) {
+	if c != nil && h.last.Load() != c && h.last.Swap(c) != nil {
+		h.changes.Add(1)
+	}
+}
+
+// isRelay reports whether c belongs to a balancer that gives each request a connection to itself, as nginx does. Its
+// end then says nothing about the client, which sends all its requests side by side on one connection.
+func (h *connectionHistory) isRelay(c *connection) bool {
+	return c != nil && !c.multiplexed.Load() && h.changes.Load() > 1
 }
 
 // connectionOf returns the connection on which a request arrived, or nil if it did not come through the gRPC server.

@@ -13,9 +13,10 @@
 // status of its answer (internal/convert). The method asks the NameServers for routes, and brokers through the session
 // (invoke.go): to them each client looks like one of their own, with its id, address, language and groups.
 //
-// A session has five parts: brokerClient sends its requests, registration sends its heartbeats, telemetryRelay passes
-// the requests of brokers to the client, leaseKeeper manages the messages that the client has received, and
-// liteConsumer passes on its lite subscriptions.
+// A session has these parts: brokerClient sends its requests, registration sends its heartbeats, liveness withdraws it
+// when it is silent, telemetryRelay passes the requests of brokers to the client, leaseKeeper manages the messages that
+// the client has received, rotation watches the topics of a simple consumer, and liteConsumer passes on its lite
+// subscriptions.
 //
 // # Invariants
 //
@@ -30,6 +31,8 @@
 //     (renewals.go, renew.go).
 //  7. A message for a lite topic is placed only by a fixed layout, so all messages of a lite topic go to one broker
 //     group (lite_send.go).
+//  8. A message does not wait long while an instance that may process it is idle: neither in the cache of another
+//     (window.go, receive_push.go), nor behind a long poll elsewhere (receive_anywhere.go, receive_rotation.go).
 //
 // # Concurrency
 //

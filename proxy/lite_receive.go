@@ -101,5 +101,5 @@ func (r *receive) decodeLite(ctx context.Context, resp *remoting.Command) ([]rec
 		all[i] = r.delivered(m, lease{group: r.header.ConsumerGroup, topic: r.topic.Name, liteTopic: strings.Clone(name),
 			receipt: h.Receipt(r.broker, int64(m.QueueOffset))})
 	}
-	return all, nil
+	return markSuspects(all, resp), nil
 }

@@ -89,8 +89,12 @@ func (t *telemetryRelay) runningInfo(r *remoting.Request) {
 		r.ReplyCode(protocol.SystemError, err.Error())
 		return
 	}
+	properties := t.session.registration.properties()
+	if held := t.session.leases.renewals.count(); held > 0 || t.session.clientType() == pb.ClientType_PUSH_CONSUMER {
+		properties[protocol.PropertyHeld] = strconv.Itoa(held)
+	}
 	info := map[string]any{
-		"properties": t.session.registration.properties(), "subscriptionSet": t.session.registration.subscriptions(),
+		"properties": properties, "subscriptionSet": t.session.registration.subscriptions(),
 		"mqTable": struct{}{}, "mqPopTable": struct{}{}, "statusTable": struct{}{}, "userConsumerInfo": struct{}{},
 	}
 	reply := func(c *pb.TelemetryCommand) {

@@ -29,29 +29,30 @@ const elementMax = 4 << 20
 //
 // Source: ReceiveMessageActivity of RocketMQ's proxy. Differences: a client that goes away, or does not get the answer,
 // leaves no message leased; short waits are short; a client whose settings are not known is served; a simple consumer
-// is served from all broker groups.
+// is served from all broker groups; a push consumer gets no more than keeps its listeners busy.
 func (p *Proxy) ReceiveMessage(req *pb.ReceiveMessageRequest, stream pb.MessagingService_ReceiveMessageServer) error {
 	r, err := newReceive(stream.Context(), req)
 	if err != nil {
 		return err
 	}
-	s := r.session
+	s, take := r.session, r.takeForSimple
 	if r.push != nil {
+		take = r.takeForPush
 		lost, oversize := s.leases.renewals.follow(r.push)
 		s.leases.giveBack(lost)
 		s.leases.failDelivery(oversize)
-		if s.leases.renewals.full() {
+		if s.leases.renewals.count() >= heldMax {
 			return convert.Refuse(pb.Code_TOO_MANY_REQUESTS, "this client has %d messages that it has not acknowledged", heldMax)
 		}
 	}
 	ctx, cancel := context.WithDeadline(stream.Context(), r.answerBy)
 	defer cancel()
-	messages, err := r.takeAnywhere(ctx)
+	messages, err := take(ctx)
 	if err == nil && !r.lite { // after the answer, which must not wait for a heartbeat
 		defer s.registration.addSubscription(stream.Context(), &pb.SubscriptionEntry{Topic: r.topic, Expression: req.FilterExpression})
 	}
 	switch {
-	case errors.Is(err, context.DeadlineExceeded) || (err == nil && len(messages) == 0):
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, errNoMessage), err == nil && len(messages) == 0:
 		return errNoMessage
 	case err != nil && r.lite:
 		return s.lite.explain(ctx, err, r.header.ConsumerGroup, r.topic.Name)
@@ -63,19 +64,29 @@ func (p *Proxy) ReceiveMessage(req *pb.ReceiveMessageRequest, stream pb.Messagin
 	return r.answer(stream, messages)
 }
 
+// takeForSimple returns the messages for one answer to a consumer whose leases are not renewed.
+func (r *receive) takeForSimple(ctx context.Context) ([]received, error) {
+	messages, err := r.takeAnywhere(ctx)
+	if err == nil && !r.lite {
+		r.session.rotation.end(&r.header)
+	}
+	return r.cutAtOversize(messages), err
+}
+
+// cutAtOversize returns the messages before the first oversize one, or that one alone, and gives the others back.
+func (r *receive) cutAtOversize(messages []received) []received {
+	large := slices.IndexFunc(messages, isOversize)
+	if large < 0 {
+		return messages
+	}
+	keep := max(large, 1)
+	r.session.leases.giveBack(leasesOf(messages[keep:]))
+	return messages[:keep]
+}
+
 // answer writes messages to the client, and ends the leases of those that it cannot have got.
 func (r *receive) answer(stream pb.MessagingService_ReceiveMessageServer, messages []received) error {
 	s := r.session
-	large := slices.IndexFunc(messages, isOversize)
-	if large >= 0 {
-		keep := max(large, 1)
-		s.leases.giveBack(leasesOf(messages[keep:]))
-		messages = messages[:keep]
-	}
-	if r.push != nil {
-		r.push.oversize, r.push.unreadable = large == 0, large == 0 && s.limitsElements()
-		s.leases.hold(r.push, messages)
-	}
 	var size int64
 	for _, m := range messages {
 		size += int64(len(m.message.Body))
@@ -93,7 +104,7 @@ func (r *receive) answer(stream pb.MessagingService_ReceiveMessageServer, messag
 			s.leases.renewals.doubt(r.push)
 		}
 		s.leases.giveBack(leasesOf(messages[written:]))
-	case large == 0:
+	case isOversize(messages[0]):
 		s.leases.failDelivery(leasesOf(messages))
 	default:
 		s.leases.giveBack(leasesOf(messages))

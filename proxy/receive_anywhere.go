@@ -3,10 +3,13 @@ package proxy
 import (
 	"context"
 	"strings"
+	"sync"
 	"time"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+	"golang.org/x/sync/singleflight"
 
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/proxy/internal/convert"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -31,7 +34,7 @@ type taken struct {
 // takeAnywhere returns the messages of the first broker group that has some. Only the named group's error is reported:
 // the client names each in turn.
 func (r *receive) takeAnywhere(ctx context.Context) ([]received, error) {
-	if len(r.others) == 0 {
+	if len(r.others) == 0 && !r.rotates {
 		return r.take(ctx)
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -40,13 +43,24 @@ func (r *receive) takeAnywhere(ctx context.Context) ([]received, error) {
 	if messages := r.takeMostUrgent(ctx); len(messages) > 0 {
 		return messages, nil
 	}
+	elsewhere := make(chan struct{}) // closed when another topic has a message
+	watchOtherTopics := sync.OnceValue(func() <-chan struct{} {
+		if r.rotates {
+			r.session.proxy.serving.Go(func() {
+				if r.awaitOtherTopic(ctx) {
+					close(elsewhere)
+				}
+			})
+		}
+		return elsewhere
+	})
 	results, turn := make(chan taken), make(chan struct{}, 1)
 	turn <- struct{}{} // for the named group
 	for i, broker := range append([]string{r.broker}, r.others...) {
 		one := *r
 		one.broker, one.header.PollTime = broker, 0
 		r.session.proxy.serving.Go(func() {
-			messages, err := one.search(ctx, until, turn, i == 0)
+			messages, err := one.search(ctx, until, turn, i == 0, watchOtherTopics)
 			select {
 			case results <- taken{broker, messages, err}:
 			case <-ctx.Done():
@@ -56,9 +70,12 @@ func (r *receive) takeAnywhere(ctx context.Context) ([]received, error) {
 	}
 	var failure error
 	var overdue <-chan time.Time // once the named group is done, the others get no more than their turn
-	for range 1 + len(r.others) {
+	for searching, skipped := 1+len(r.others), elsewhere; searching > 0; {
 		select {
+		case <-skipped:
+			skipped, overdue = nil, time.After(turnMax)
 		case result := <-results:
+			searching--
 			if len(result.messages) > 0 {
 				return result.messages, nil
 			}
@@ -68,7 +85,9 @@ func (r *receive) takeAnywhere(ctx context.Context) ([]received, error) {
 			if failure = result.err; failure != nil && effectOf(failure) == refused {
 				return nil, failure
 			}
-			overdue = time.After(max(time.Until(until), 0) + 2*turnMax)
+			if overdue == nil {
+				overdue = time.After(max(time.Until(until), 0) + 2*turnMax)
+			}
 		case <-overdue:
 			return nil, failure
 		case <-ctx.Done():
@@ -80,8 +99,8 @@ func (r *receive) takeAnywhere(ctx context.Context) ([]received, error) {
 
 // search takes messages from one broker group whenever it has some, up to until. It holds turn while it takes, and
 // keeps it if it finds messages. If the named group refuses notifications, as those of the previous release do for
-// authenticated clients, it gets a plain long poll.
-func (r *receive) search(ctx context.Context, until time.Time, turn chan struct{}, named bool) ([]received, error) {
+// authenticated clients, it gets a plain long poll. The channel from skipped ends the wait, but never a take.
+func (r *receive) search(ctx context.Context, until time.Time, turn chan struct{}, named bool, skipped func() <-chan struct{}) ([]received, error) {
 	for hasTurn := named; ; {
 		if !hasTurn {
 			select {
@@ -103,9 +122,10 @@ func (r *receive) search(ctx context.Context, until time.Time, turn chan struct{
 		if err != nil || !time.Now().Before(until) {
 			return nil, err
 		}
-		key := strings.Join([]string{r.broker, r.header.ConsumerGroup, r.header.Topic, r.header.Expression}, " ")
 		select {
-		case news := <-r.session.notifications.DoChan(key, func() (any, error) { return nil, r.awaitMessage(ctx) }):
+		case <-skipped():
+			return nil, nil
+		case news := <-r.notification(ctx):
 			if news.Err != nil && named {
 				r.header.PollTime = time.Until(until).Milliseconds()
 				return r.take(ctx)
@@ -121,10 +141,15 @@ func (r *receive) search(ctx context.Context, until time.Time, turn chan struct{
 	}
 }
 
-// awaitMessage returns when the broker group has a message for the consumer group, or after pollMax. A broker cannot be
-// told that nobody waits any more, so the receives of a session share one such request, which outlives the receive that
-// started it, but not the session.
-func (r *receive) awaitMessage(ctx context.Context) error {
+// notification delivers the result of awaitMessage. A broker cannot be told that nobody waits any more, so the receives
+// of a session share one such request, which outlives the receive that started it, but not the session.
+func (r *receive) notification(ctx context.Context) <-chan singleflight.Result {
+	key := strings.Join([]string{r.broker, r.header.ConsumerGroup, r.header.Topic, r.header.Expression}, " ")
+	return r.session.notifications.DoChan(key, func() (any, error) { return r.awaitMessage(ctx) })
+}
+
+// awaitMessage reports true when the broker group has a message for the consumer group, or false after pollMax.
+func (r *receive) awaitMessage(ctx context.Context) (bool, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pollMax+requestTimeout)
 	defer cancel()
 	h := protocol.NotificationHeader{ConsumerGroup: r.header.ConsumerGroup, Topic: r.header.Topic, QueueID: protocol.AnyQueue, PollTime: pollMax.Milliseconds()}
@@ -133,14 +158,18 @@ func (r *receive) awaitMessage(ctx context.Context) error {
 	} else { // messages that wait for other filters must not end the wait
 		h.ExpressionType, h.Expression = r.header.ExpressionType, r.header.Expression
 	}
-	request := func() *remoting.Command { return command(protocol.CodeNotification, &h, nil) }
+	request := func() *remoting.Command {
+		req := command(protocol.CodeNotification, &h, nil)
+		req.Ext = append(req.Ext, floorField(topicattr.NoPriorityOrder)...) // with it, a new consumer group starts where a receive would
+		return req
+	}
 	resp, err := r.session.brokers.retry(ctx, r.session.left, r.broker, doubtsMax, request, nil)
 	if err != nil {
-		return err
+		return false, err
 	}
 	var news protocol.NotificationResponseHeader
 	if err := news.Decode(resp.Ext); err != nil || !news.PollingFull {
-		return err
+		return news.HasMessage, err
 	}
-	return convert.Refuse(pb.Code_TOO_MANY_REQUESTS, "too many requests wait for messages at broker %s", r.broker)
+	return false, convert.Refuse(pb.Code_TOO_MANY_REQUESTS, "too many requests wait for messages at broker %s", r.broker)
 }

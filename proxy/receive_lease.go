@@ -60,6 +60,7 @@ type leaseChange struct {
 	lasts   time.Duration // from now on; 0: others may have the message at once
 	keeps   bool          // the receipt stays valid
 	suspend bool          // the delivery does not count
+	died    bool          // its holder has died, so the broker may count it all the same
 }
 
 // changeLease changes the invisibility timeout of one message, and returns the receipt that is valid afterwards.
@@ -71,7 +72,11 @@ func (k *leaseKeeper) changeLease(ctx context.Context, l lease, c leaseChange) (
 	if !c.keeps {
 		h.NextPopTime = k.nextPopTime(l)
 	}
-	resp, err := k.session.brokers.invokeIdempotent(ctx, l.receipt.BrokerName, command(protocol.CodeChangeMessageInvisibleTime, &h, nil))
+	req := command(protocol.CodeChangeMessageInvisibleTime, &h, nil)
+	if c.died {
+		req.Ext = append(req.Ext, protocol.Field{Key: protocol.FieldHolderDied, Value: "true"})
+	}
+	resp, err := k.session.brokers.invokeIdempotent(ctx, l.receipt.BrokerName, req)
 	if err != nil {
 		return l.receipt, leaseError(err)
 	}

@@ -35,7 +35,7 @@ type silentGroups struct{ names sync.Map }
 // group, which therefore does not starve.
 func (r *receive) takeMostUrgent(ctx context.Context) []received {
 	p := r.session.proxy
-	if !slices.Contains(p.types.cached(ctx, r.topic.Name), pb.MessageType_PRIORITY) {
+	if len(r.others) == 0 || !slices.Contains(p.types.cached(ctx, r.topic.Name), pb.MessageType_PRIORITY) {
 		return nil
 	}
 	if !topicattr.DrawPriority(topicattr.PriorityFactor(p.groups.cached(ctx, r.header.ConsumerGroup).Attributes)) {

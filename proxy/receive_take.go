@@ -3,6 +3,8 @@ package proxy
 import (
 	"context"
 	"fmt"
+	"strconv"
+	"strings"
 	"time"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
@@ -17,6 +19,7 @@ import (
 type received struct {
 	lease   lease
 	message *pb.Message
+	suspect bool // consumers have died with it repeatedly
 }
 
 func leasesOf(messages []received) []lease {
@@ -90,22 +93,27 @@ func (r *receive) decode(resp *remoting.Command) ([]received, error) {
 	if err != nil {
 		return nil, fmt.Errorf("messages from broker %s: %w", r.broker, err)
 	}
-	all, size := make([]received, 0, len(messages)), 0
-	var surplus []lease
+	all := make([]received, len(messages))
 	for i := range messages {
 		l, err := r.leaseFor(&h, &messages[i])
-		switch {
-		case err != nil:
+		if err != nil {
 			return nil, fmt.Errorf("message %d from broker %s: %w", i, r.broker, err)
-		case i >= batchMax && size >= prefetchBytesMax:
-			surplus = append(surplus, l)
-		default:
-			m := r.delivered(&messages[i], l)
-			all, size = append(all, m), size+len(m.message.Body)
+		}
+		all[i] = r.delivered(&messages[i], l)
+	}
+	return markSuspects(all, resp), nil
+}
+
+// markSuspects marks those of the messages of resp that it lists in protocol.FieldSuspects.
+func markSuspects(all []received, resp *remoting.Command) []received {
+	if list, ok := resp.Ext.Get(protocol.FieldSuspects); ok {
+		for text := range strings.SplitSeq(list, ",") {
+			if i, err := strconv.Atoi(text); err == nil && i >= 0 && i < len(all) {
+				all[i].suspect = true
+			}
 		}
 	}
-	r.session.leases.giveBack(surplus)
-	return all, nil
+	return all
 }
 
 // messagesOf decodes the messages that an answer has one after the other.
@@ -116,7 +124,7 @@ func messagesOf(resp *remoting.Command) (messages []message.Message, err error) 
 			return nil, err
 		}
 		if messages == nil {
-			messages = make([]message.Message, 0, min(len(body)/size+1, prefetchMax))
+			messages = make([]message.Message, 0, min(len(body)/size+1, batchMax))
 		}
 		messages, body = append(messages, m), body[size:]
 	}
@@ -139,5 +147,5 @@ func (r *receive) delivered(m *message.Message, l lease) received {
 		out.Topic = r.topic // with the namespace that the client knows
 	}
 	out.SystemProperties.ReceiptHandle = &handle
-	return received{l, out}
+	return received{lease: l, message: out}
 }

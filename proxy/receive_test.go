@@ -1,8 +1,6 @@
 package proxy
 
 import (
-	"bytes"
-	"compress/zlib"
 	"context"
 	"errors"
 	"net"
@@ -139,17 +137,12 @@ func (s *script) decode(h interface{ Decode(protocol.Fields) error }, r *remotin
 
 // give answers a request for messages with those at some offsets of queue 1.
 func (s *script) give(r *remoting.Request, offsets ...int64) {
-	s.giveBody(r, []byte("body"), 0, offsets...)
-}
-
-// giveBody is give for messages with the given body and system flags.
-func (s *script) giveBody(r *remoting.Request, stored []byte, flags int32, offsets ...int64) {
 	h := protocol.PopMessageResponseHeader{PopTime: 1000, InvisibleTime: 60000}
 	h.AddQueue(protocol.MarkTopic, 1, offsets)
 	var body []byte
 	for _, at := range offsets {
 		host := netip.MustParseAddrPort("10.0.0.1:10911")
-		m := &message.Message{Topic: "T", QueueID: 1, Body: stored, SysFlag: flags, Properties: "UNIQ_KEY\x01id\x02", BornHost: host, StoreHost: host}
+		m := &message.Message{Topic: "T", QueueID: 1, Body: []byte("body"), Properties: "UNIQ_KEY\x01id\x02", BornHost: host, StoreHost: host}
 		start := len(body)
 		body = message.AppendStored(body, m)
 		message.StampOffsets(body[start:], offset.Queue(at), 4096)
@@ -250,60 +243,6 @@ func TestReceive(t *testing.T) {
 			t.Errorf("message %v", m)
 		}
 	})
-}
-
-func TestOnlyPushConsumersPrefetch(t *testing.T) {
-	for _, c := range []struct {
-		isPush bool
-		size   int32
-		want   string
-	}{{true, 32, ""}, {true, 100, "100"}, {true, 5000, "256"}, {false, 100, ""}} {
-		synctest.Test(t, func(t *testing.T) {
-			s, req := newScript(t), receiveRequest("attempt")
-			req.AutoRenew, req.BatchSize, req.InvisibleDuration = c.isPush, c.size, durationpb.New(time.Minute)
-			done := make(chan error)
-			go func() { done <- s.proxy.ReceiveMessage(req, &answerStream{ctx: s.client(t.Context())}) }()
-			r := <-s.pops
-			most, _ := r.Ext.Get("maxMsgNums") // a broker of release 0.8 refuses more than 32
-			if got, _ := r.Ext.Get(protocol.FieldPrefetch); got != c.want || most != "32" {
-				t.Errorf("%+v: got maxMsgNums %s and prefetch %q", c, most, got)
-			}
-			s.give(r, 10)
-			if err := <-done; err != nil {
-				t.Error(err)
-			}
-		})
-	}
-}
-
-// A broker limits the stored bytes of an answer, and the proxy decompresses them.
-func TestPrefetchingEndsWhenTheBodiesGrowLarge(t *testing.T) {
-	var offsets []int64
-	for at := range int64(prefetchMax) {
-		offsets = append(offsets, at)
-	}
-	for size, want := range map[int]int{4 << 10: prefetchMax, 128 << 10: 64, 512 << 10: batchMax} {
-		var stored bytes.Buffer
-		w := zlib.NewWriter(&stored)
-		_, err := w.Write(make([]byte, size))
-		if err = errors.Join(err, w.Close()); err != nil {
-			t.Fatal(err)
-		}
-		synctest.Test(t, func(t *testing.T) {
-			s, req := newScript(t), receiveRequest("attempt")
-			req.BatchSize = prefetchMax
-			a, done := &answerStream{ctx: s.client(t.Context())}, make(chan error)
-			go func() { done <- s.proxy.ReceiveMessage(req, a) }()
-			s.giveBody(<-s.pops, stored.Bytes(), message.FlagCompressed, offsets...)
-			if err := <-done; err != nil {
-				t.Fatal(err)
-			}
-			if got := len(a.got) - 2; got != want { // the status and the time of delivery are no messages
-				t.Fatalf("bodies of %d bytes: got %d messages, want %d", size, got, want)
-			}
-			isBack(t, s.changed(), offsets[want:]...)
-		})
-	}
 }
 
 // What a client does not get is given back, however it fails to.

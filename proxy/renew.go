@@ -2,15 +2,12 @@ package proxy
 
 import (
 	"context"
-	"errors"
-	"slices"
+	"math/rand/v2"
 	"time"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
-	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/proxy/internal/convert"
-	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // A push consumer takes as long as it wants for a message, so the proxy renews its leases. They are given back only
@@ -32,20 +29,26 @@ const (
 	// renewScan is how often leases are examined, and how long one round may take. Leases that a round does not reach are
 	// still due in the next.
 	renewScan = 5 * time.Second
-	// silenceMax is how long a push consumer may be silent before the broker is asked whether it lives: the slowest sends
-	// a heartbeat every 30 s.
-	silenceMax = 45 * time.Second
+	// suspectDelayMax is how long a suspect is postponed at most if its instance already has one. The delays are random,
+	// so that suspects return one by one.
+	suspectDelayMax = 3 * time.Second
 )
 
-// hold starts to renew the leases of an answer.
-func (k *leaseKeeper) hold(a *pushAnswer, messages []received) {
-	first, resumed := k.renewals.hold(a, messages)
+// hold starts to renew the leases of an answer, and returns its messages without the suspects that have to wait.
+func (k *leaseKeeper) hold(a *pushAnswer, messages []received) []received {
+	messages, postponed, first, resumed := k.renewals.hold(a, messages)
+	for _, l := range postponed {
+		k.session.proxy.serving.Go(func() {
+			k.endLeases([]lease{l}, leaseChange{lasts: rand.N(suspectDelayMax), keeps: true, suspend: true})
+		})
+	}
 	if resumed {
 		k.session.proxy.serving.Go(k.renew)
 	}
 	if first {
 		k.session.whenLeaving(func(context.Context) { k.giveBack(k.renewals.all()) })
 	}
+	return messages
 }
 
 // renew renews leases until none is left or the session ends. So an idle consumer costs no goroutine and no timer.
@@ -61,8 +64,8 @@ func (k *leaseKeeper) renew() {
 		if k.renewals.pauseIfEmpty() {
 			return
 		}
-		if k.session.silence() > silenceMax && k.consumerGone() {
-			k.giveBack(k.renewals.all())
+		if l := &k.session.liveness; l.standing() != present && l.isDead(k.renewals.all()) {
+			k.endLeases(k.renewals.all(), leaseChange{keeps: true, suspend: true, died: true})
 			continue
 		}
 		k.renewDue()
@@ -85,38 +88,6 @@ func (k *leaseKeeper) renewDue() {
 			k.renewals.release(l)
 		}
 	})
-}
-
-// consumerGone reports whether a silent consumer that holds messages is connected to no other member either. The
-// session leaves the consumer group first, so that the leader lists the client only if it sends its heartbeats
-// elsewhere; in that case the session does not expire. Without an answer the result is false. A client that was listed
-// gets silenceMax to appear again: it may have lost that member too.
-func (k *leaseKeeper) consumerGone() bool {
-	held := k.renewals.all()
-	if len(held) == 0 {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
-	defer cancel()
-	group, broker := held[0].group, held[0].receipt.BrokerName
-	if _, err := k.session.brokers.invokeIdempotent(ctx, broker,
-		command(protocol.CodeUnregisterClient, &protocol.UnregisterClientHeader{ClientID: k.session.id, ConsumerGroup: group}, nil)); err != nil {
-		return false
-	}
-	resp, err := k.session.brokers.invoke(ctx, broker, command(protocol.CodeGetConsumerListByGroup, &protocol.ConsumerGroupHeader{ConsumerGroup: group}, nil))
-	var refusal *client.ResponseError
-	if errors.As(err, &refusal) {
-		return refusal.Remark == protocol.RemarkNoConsumers(group) && k.session.absence() > silenceMax
-	}
-	var list protocol.ConsumerList
-	if err != nil || list.Decode(resp.Body) != nil {
-		return false
-	}
-	if slices.Contains(list.ConsumerIDList, k.session.id) {
-		k.session.seenElsewhere.Store(int64(time.Since(k.session.came)))
-		return false
-	}
-	return k.session.absence() > silenceMax // it may have come back meanwhile
 }
 
 // abandon stops renewing without giving anything back, because the consumer may still be working. If the proxy is

@@ -50,8 +50,15 @@ func TestAPushConsumerKeepsItsMessagesThroughAnotherMember(t *testing.T) {
 				beat(first)
 				push := receiveOf("T", 0)
 				push.AutoRenew = true
-				if _, held := receives(t, first, push); len(held) != 5 {
-					t.Fatalf("%d messages", len(held))
+				receiveAll := func(app pb.MessagingServiceClient) (count int) {
+					for more := true; more && count < 5; {
+						_, got := receives(t, app, push)
+						count, more = count+len(got), len(got) > 0
+					}
+					return count
+				}
+				if held := receiveAll(first); held != 5 {
+					t.Fatalf("%d messages", held)
 				}
 				tt.fault(c.members[follower])
 				since := time.Now()
@@ -65,8 +72,8 @@ func TestAPushConsumerKeepsItsMessagesThroughAnotherMember(t *testing.T) {
 					t.Fatal(err)
 				}
 				pass(silenceMax)
-				if _, got := receives(t, next, push); len(got) != 5 {
-					t.Errorf("%d messages come back after the consumer has left", len(got))
+				if got := receiveAll(next); got != 5 {
+					t.Errorf("%d messages come back after the consumer has left", got)
 				}
 			})
 		})

@@ -24,7 +24,7 @@ const (
 	// Options.SessionsMax; a client that returns gets a new session.
 	sessionExpiry = 120 * time.Second
 	// sessionScan is how often silent clients are looked for.
-	sessionScan = 10 * time.Second
+	sessionScan = 5 * time.Second
 	// leaveMax bounds what is done for a client that has gone. The end of its connections and leases does the rest.
 	leaveMax = 3 * time.Second
 	// clientIDMax is the longest id in bytes; a longer one is refused.
@@ -56,9 +56,11 @@ type session struct {
 	telemetry    telemetryRelay
 	leases       leaseKeeper
 	lite         liteConsumer
+	liveness     liveness
+	rotation     rotation
+	connections  connectionHistory
 
 	declaredType  atomic.Int32       // the pb.ClientType of its settings or heartbeats
-	seenElsewhere atomic.Int64       // when a broker last knew the client through another member, ns since came
 	notifications singleflight.Group // see receive_anywhere.go
 
 	left  chan struct{}  // closed when it has ended
@@ -72,6 +74,7 @@ type session struct {
 func newSession(p *Proxy, id sessionID, language protocol.Language) *session {
 	s := &session{proxy: p, sessionID: id, came: time.Now(), language: language, left: make(chan struct{})}
 	s.brokers.session, s.registration.session, s.telemetry.session, s.leases.session, s.lite.session = s, s, s, s, s
+	s.liveness.session = s
 	s.registration.presence.publishes = map[string]bool{}
 	o := remoting.ClientOptions{Dial: s.brokers.dial, Handler: remoting.HandlerFunc(s.telemetry.serve), Language: language,
 		Version: protocol.Version, Logger: p.logger}
@@ -84,18 +87,15 @@ func newSession(p *Proxy, id sessionID, language protocol.Language) *session {
 func (s *session) clientType() pb.ClientType { return pb.ClientType(s.declaredType.Load()) }
 
 // heard notes a request.
-func (s *session) heard() { s.seen.Store(int64(time.Since(s.came))) }
+func (s *session) heard() {
+	s.seen.Store(int64(time.Since(s.came)))
+	s.liveness.told.Store(int32(present))
+}
 
 // silence is how long ago the last request was.
 func (s *session) silence() time.Duration { return time.Since(s.came) - time.Duration(s.seen.Load()) }
 
-// absence is how long nothing has been heard of the client, neither here nor, while it holds messages, through another
-// member.
-func (s *session) absence() time.Duration {
-	return min(s.silence(), time.Since(s.came)-time.Duration(s.seenElsewhere.Load()))
-}
-
-func (s *session) expired() bool { return s.absence() > sessionExpiry }
+func (s *session) expired() bool { return s.liveness.absence() > sessionExpiry }
 
 // whenLeaving has do called when the client has said good-bye or is silent, while its brokers can still be asked. It is
 // called at once if that has been.
@@ -199,6 +199,7 @@ func (t *sessions) of(ctx context.Context) (*session, error) {
 		}
 	}
 	s.heard()
+	s.connections.note(connectionOf(ctx))
 	return s, nil
 }
 
@@ -272,7 +273,7 @@ func (t *sessions) end(ctx context.Context, s *session) {
 	}
 }
 
-// expire ends the sessions of silent clients until ctx ends.
+// expire withdraws silent clients from their brokers, and later ends their sessions, until ctx ends.
 func (t *sessions) expire(ctx context.Context) {
 	tick := time.NewTicker(sessionScan)
 	defer tick.Stop()
@@ -282,6 +283,7 @@ func (t *sessions) expire(ctx context.Context) {
 			return
 		case <-tick.C:
 			t.endAll(ctx, (*session).expired)
+			t.each(func(s *session) bool { return s.liveness.isUntold() }, func(s *session) { s.liveness.tell(ctx) })
 		}
 	}
 }
@@ -289,21 +291,22 @@ func (t *sessions) expire(ctx context.Context) {
 // endAll ends the sessions that are chosen, side by side, and waits for it. Their clients have not said good-bye, so
 // they keep their messages.
 func (t *sessions) endAll(ctx context.Context, chosen func(*session) bool) {
+	t.each(chosen, func(s *session) {
+		s.leases.abandon()
+		t.end(ctx, s)
+	})
+}
+
+// each calls do for the sessions that are chosen, side by side, and waits for it.
+func (t *sessions) each(chosen func(*session) bool, do func(*session)) {
+	var all sync.WaitGroup
 	t.mu.RLock()
-	var gone []*session
 	for _, s := range t.byID {
 		if chosen(s) {
-			gone = append(gone, s)
+			all.Go(func() { do(s) })
 		}
 	}
 	t.mu.RUnlock()
-	var all sync.WaitGroup
-	for _, s := range gone {
-		all.Go(func() {
-			s.leases.abandon()
-			t.end(ctx, s)
-		})
-	}
 	all.Wait()
 }
 

@@ -79,6 +79,7 @@ func (p *Proxy) Telemetry(stream pb.MessagingService_TelemetryServer) error {
 	l := &telemetryStream{out: make(chan *outgoing, streamQueueMax), ends: stream.Context().Done()}
 	s.telemetry.add(l)
 	defer func() {
+		s.liveness.noteDisconnect()
 		s.leases.renewals.doubtAll()
 		last := s.telemetry.remove(l)
 		if l.abandon(); last {

@@ -9,11 +9,14 @@ const (
 	InitFromLast  int32 = 1
 )
 
-// FieldPrefetch in a pop is a number above its maxMsgNums. It says that the consumer keeps that many messages in a
-// cache, so a raftmq broker may return as many from a backlog. RocketMQ ignores it.
+// FieldPrefetch in a pop allowed a broker of release 0.9 to return more messages than maxMsgNums.
+//
+// Deprecated: Brokers ignore it.
 const FieldPrefetch = "raftmq.prefetch"
 
-// PrefetchMax is the most messages of one response to a pop with FieldPrefetch. A request for more gets that many.
+// PrefetchMax was the most messages of one response to a pop with FieldPrefetch.
+//
+// Deprecated: A response has at most maxMsgNums messages.
 const PrefetchMax = 256
 
 // PopMessageHeader is the header of code 200050. Source: PopMessageRequestHeader, and a field that is this project's

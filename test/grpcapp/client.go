@@ -30,6 +30,23 @@ type Options struct {
 	Endpoints []string // "host:port" each; the client uses the first that it can reach
 	Dial      func(ctx context.Context, addr string) (net.Conn, error)
 	Ledger    *Ledger
+	Sign      func(context.Context) context.Context // adds credentials to a request; may be nil
+}
+
+func (o Options) signed(ctx context.Context) context.Context {
+	if o.Sign == nil {
+		return ctx
+	}
+	return o.Sign(ctx)
+}
+
+func (o Options) signCall(ctx context.Context, method string, req, reply any, conn *grpc.ClientConn, next grpc.UnaryInvoker, more ...grpc.CallOption) error {
+	return next(o.signed(ctx), method, req, reply, conn, more...)
+}
+
+func (o Options) signStream(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string, next grpc.Streamer,
+	more ...grpc.CallOption) (grpc.ClientStream, error) {
+	return next(o.signed(ctx), desc, conn, method, more...)
 }
 
 // Client is what producers and consumers have in common.
@@ -54,7 +71,7 @@ func dial(o Options) (*Client, error) {
 	}
 	names.InitialState(state)
 	conn, err := grpc.NewClient("list:///raftmq", grpc.WithResolvers(names), grpc.WithContextDialer(o.Dial),
-		grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithUnaryInterceptor(o.signCall), grpc.WithStreamInterceptor(o.signStream),
 		grpc.WithConnectParams(grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: retryPause, Multiplier: 1, MaxDelay: retryPause},
 			MinConnectTimeout: requestTimeout}))
 	if err != nil {

@@ -67,7 +67,7 @@ func (c *Consumer) filter() *pb.FilterExpression {
 func (c *Consumer) Start() {
 	c.running.Go(func() {
 		if c.Push {
-			c.followAssignments()
+			c.followAssignments(c.consume)
 			return
 		}
 		for c.ctx.Err() == nil {
@@ -82,7 +82,7 @@ func (c *Consumer) Start() {
 	})
 }
 
-func (c *Consumer) followAssignments() {
+func (c *Consumer) followAssignments(consume func(*pb.MessageQueue)) {
 	started := map[string]bool{}
 	for again := true; again; again = pause(c.ctx, 5*time.Second) {
 		resp, _ := call(c.ctx, c.rpc.QueryAssignment, &pb.QueryAssignmentRequest{Topic: named(c.Topic), Group: named(c.Group), Endpoints: endpoints})
@@ -92,7 +92,7 @@ func (c *Consumer) followAssignments() {
 				started[name] = true
 				c.running.Go(func() {
 					for c.ctx.Err() == nil {
-						c.consume(q)
+						consume(q)
 					}
 				})
 			}

@@ -9,6 +9,7 @@
 //
 // A Client (client.go) holds the connection, the telemetry stream and the heartbeat. Producers (producer.go) and
 // consumers (consumer.go) use one each, and record what they send, receive and are asked in the Ledger (ledger.go).
+// A Team (team.go) has push consumers with slow listeners, and measures how they share their work.
 //
 // # Concurrency
 //

@@ -14,13 +14,23 @@ var grpcMutants = []mutant{
 	},
 	{
 		name: "grpc-stop-gives-back", what: "a member that stops gives the messages of living consumers to others",
-		file: "proxy/session.go", is: "\t\t\ts.leases.abandon()\n", becomes: "",
+		file: "proxy/session.go", is: "\t\ts.leases.abandon()\n", becomes: "",
 		pkg: "proxy", test: "TestAPushConsumerKeepsItsMessagesThroughAnotherMember",
 	},
 	{
 		name: "grpc-moved-is-gone", what: "a consumer that moved to another member is taken for dead",
-		file: "proxy/renew.go", is: "if slices.Contains(list.ConsumerIDList, k.session.id) {", becomes: `if slices.Contains(list.ConsumerIDList, "") {`,
+		file: "proxy/liveness.go", is: "slices.Contains(list.ConsumerIDList, l.session.id)", becomes: `slices.Contains(list.ConsumerIDList, "")`,
 		pkg: "proxy", test: "TestAPushConsumerKeepsItsMessagesThroughAnotherMember",
+	},
+	{
+		name: "grpc-no-window", what: "one push consumer takes a whole backlog",
+		file: "proxy/window.go", is: "max(defaultListeners, 2*len(w.finished))", becomes: "finishedMax",
+		pkg: "proxy", test: "TestNoJobWaitsLongBesideAnIdleListener",
+	},
+	{
+		name: "grpc-suspects-together", what: "the messages beside one that kills its consumers become dead letters too",
+		file: "proxy/receive_take.go", is: "all[i].suspect = true", becomes: "all[i].suspect = false",
+		pkg: "proxy", test: "TestOnlyTheMessageThatKillsItsConsumersBecomesADeadLetter",
 	},
 	{
 		name: "grpc-tags-by-hash", what: "only the hashes of tags are compared",

@@ -141,6 +141,10 @@ func (m *Manager) Change(r *rpc.Request, resolve Resolver) error {
 		token, repeated.Fence = h.NextPopTime, h.NextPopTime
 		commands, count = repeated.appendChange(nil, 0, lasts, false), 2
 	}
+	_, holderDied := r.Ext.Get(protocol.FieldHolderDied)
+	if holderDied {
+		h.Suspend = m.deaths.including(p).count <= freeDeaths
+	}
 	next := protocol.ChangeInvisibleTimeResponseHeader{PopTime: max(token, p.Fence), InvisibleTime: h.InvisibleTime, ReviveQueue: target.Receipt.ReviveQueue}
 	return m.ChargedTo(r).ProposeReserved(p.appendChange(commands, token, lasts, h.Suspend), count, rpc.OutcomeFunc(func(o raftlog.Outcome) {
 		defer r.Recover()
@@ -150,6 +154,9 @@ func (m *Manager) Change(r *rpc.Request, resolve Resolver) error {
 		case o.Results[0].Code != state.OK && o.Results[count-1].Code != state.OK:
 			r.Fail(errChangeTooLate)
 		default:
+			if holderDied {
+				m.deaths.add(p)
+			}
 			if target.Applied != nil {
 				target.Applied(false)
 			}

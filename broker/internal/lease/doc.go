@@ -14,6 +14,7 @@
 //	queue.go         the two formats
 //	ack.go           receipts, acknowledgements and changes of the invisibility timeout
 //	dead_letters.go  what happens after the last retry
+//	suspects.go      messages whose consumers keep dying
 //	retention.go     how leases hold back retention
 //
 // # Invariants

@@ -50,6 +50,7 @@ type Manager struct {
 
 	consumers sync.Map // by stats.GroupTopic, the name of the user who last popped
 	hold      holdTimer
+	deaths    deaths
 }
 
 // Scanner is what the leader keeps in memory about the pops from topics. The pops from light queues need none, because

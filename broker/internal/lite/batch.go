@@ -221,8 +221,13 @@ func (b *batch) respond(granted []part) {
 	})
 	body := make([]byte, 0, b.bytes)
 	var counts []string
+	var suspects []int
 	for _, one := range granted {
+		q := lease.InLightQueue(light.Queue{Name: one.take.Queue, Parent: p.binding.parent.ID}, one.take.Group)
 		for i, m := range one.messages {
+			if b.Leases.IsSuspect(q, m.Offset) {
+				suspects = append(suspects, len(counts))
+			}
 			earlier := max(one.leases[i].Deliveries-1, 0)
 			body, counts = appendLiteMessage(body, m, one.liteTopic, earlier), append(counts, strconv.Itoa(int(earlier)))
 		}
@@ -230,7 +235,7 @@ func (b *batch) respond(granted []part) {
 	header := p.responseHeader(b.fence, lost)
 	header.OrderCounts = strings.Join(counts, ";")
 	b.Metrics.RecordDelivery(stats.GroupTopic{Group: p.binding.group.Name, Topic: p.binding.parent.ID}, len(counts), len(body), time.Since(p.rpc.Received))
-	p.rpc.Respond(protocol.Success, protocol.PullFound, header.AppendFields(nil), body)
+	p.rpc.Respond(protocol.Success, protocol.PullFound, lease.AppendSuspects(header.AppendFields(nil), suspects), body)
 }
 
 // appendLiteMessage appends a message with its place in the lite topic instead of that in the parent topic, and with

@@ -96,6 +96,7 @@ func (h *handler) respond(b *batch, taken []*batchPart, fence int64) {
 	header := lease.ResponseHeader(b.header.InvisibleTime, b.ordered)
 	header.PopTime, header.Rest = fence, b.backlog
 	var body []byte
+	var suspects []int
 	count := 0
 	for i, part := range taken {
 		stored := b.body[part.from:part.to]
@@ -107,6 +108,11 @@ func (h *handler) respond(b *batch, taken []*batchPart, fence int64) {
 			body = stored
 		} else {
 			body = append(slices.Grow(body, max(len(b.body)-len(body), 0)), stored...)
+		}
+		for j, one := range part.Messages {
+			if len(part.candidates) > 0 && h.Leases.IsSuspect(lease.InTopic(part.GroupQueue, part.queue.key.Topic), one.Message) {
+				suspects = append(suspects, count+j)
+			}
 		}
 		count += len(part.Messages)
 		if i > 0 && taken[i-1].queue == part.queue { // clients want one entry for each queue
@@ -120,7 +126,7 @@ func (h *handler) respond(b *batch, taken []*batchPart, fence int64) {
 		}
 	}
 	h.Metrics.RecordDelivery(stats.GroupTopic{Group: b.group.Name, Topic: b.topic.ID}, count, len(body), time.Since(b.rpc.Received))
-	b.rpc.Respond(protocol.Success, protocol.PullFound, header.AppendFields(nil), body)
+	b.rpc.Respond(protocol.Success, protocol.PullFound, lease.AppendSuspects(header.AppendFields(nil), suspects), body)
 }
 
 func offsetsOf(messages []state.TakenMessage) []int64 {

@@ -40,6 +40,7 @@ type member struct {
 	Language string `json:"language"`
 	Version  int32  `json:"version"`          // ordinal in RocketMQ's list
 	Queues   *int   `json:"queues,omitempty"` // that it holds; nil if it does not say
+	Held     *int   `json:"held,omitempty"`   // messages that it has received and not finished; nil if not known
 }
 
 // subscription is a topic that a group reads or has read.
@@ -117,7 +118,7 @@ func members(clients []protocol.Connection, running map[string]client.Running) [
 		all[i] = member{Client: c.ClientID, Address: c.ClientAddr, Language: c.Language, Version: c.Version}
 		if r, ok := running[c.ClientID]; ok {
 			n := len(r.Queues)
-			all[i].Queues = &n
+			all[i].Queues, all[i].Held = &n, r.Held
 		}
 	}
 	return all

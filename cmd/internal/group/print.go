@@ -36,13 +36,9 @@ func (d *description) print(out io.Writer) {
 	if len(d.Members) == 0 {
 		fmt.Fprintln(out, "No client is connected.")
 	} else {
-		rows := [][]string{{"CLIENT", "ADDRESS", "LANGUAGE", "VERSION", "QUEUES"}}
+		rows := [][]string{{"CLIENT", "ADDRESS", "LANGUAGE", "VERSION", "QUEUES", "HOLDS"}}
 		for _, m := range d.Members {
-			queues := "-"
-			if m.Queues != nil {
-				queues = number(int64(*m.Queues))
-			}
-			rows = append(rows, []string{m.Client, m.Address, m.Language, number(int64(m.Version)), queues})
+			rows = append(rows, []string{m.Client, m.Address, m.Language, number(int64(m.Version)), countOrDash(m.Queues), countOrDash(m.Held)})
 		}
 		fmt.Fprintln(out)
 		command.Table(out, rows)
@@ -128,4 +124,11 @@ func printBinding(out io.Writer, parent, mode string) {
 	if parent != "" {
 		fmt.Fprintf(out, "It reads the lite topics of %s (%s). Its lag is the sum over all of them.\n", command.Plain(parent), mode)
 	}
+}
+
+func countOrDash(n *int) string {
+	if n == nil {
+		return "-"
+	}
+	return number(int64(*n))
 }

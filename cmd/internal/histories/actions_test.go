@@ -42,6 +42,7 @@ var actions = map[string]action{
 	"revoke-user":      {do: (*history).revokeUser, after: authentication},
 	"short-retention":  {do: (*history).shortRetention, after: "plain|kept|light"},
 	"resubscribe":      {do: (*history).changeSubscriptions},
+	shareWork:          {do: (*history).shareWork},
 	canary:             {do: (*history).runCanary},
 	monitor:            {do: (*history).monitor},
 	"pause-consumer":   {do: (*history).pauseConsumer},

@@ -28,6 +28,9 @@ const (
 	// The action canary is not drawn. It ends every tenth plan, so that it runs on whatever the others have left.
 	canary      = "canary"
 	canaryEvery = 10
+	// Nor is the action share-work. It ends every fourth plan.
+	shareWork      = "share-work"
+	shareWorkEvery = 4
 	// Nor is the action monitor. It ends every plan.
 	monitor = "monitor"
 )
@@ -75,7 +78,7 @@ func draw(seed uint64, excluded []exclusion) (p plan) {
 			}
 		}
 	}
-	drawn := slices.DeleteFunc(names(actions), func(name string) bool { return name == canary || name == monitor })
+	drawn := slices.DeleteFunc(names(actions), func(name string) bool { return name == canary || name == shareWork || name == monitor })
 	for n := 0; n < actionsPerPlan; {
 		if name := oneOf(rng, drawn); p.has(actions[name].after) && add(name) {
 			if n++; rng.IntN(3) > 0 && !actions[name].disaster {
@@ -85,6 +88,9 @@ func draw(seed uint64, excluded []exclusion) (p plan) {
 	}
 	if seed%canaryEvery == 0 {
 		add(canary, oneOf(rng, names(faults)))
+	}
+	if seed%shareWorkEvery == 3 {
+		add(shareWork, oneOf(rng, names(faults)))
 	}
 	add(monitor, monitoredFaults[seed%uint64(len(monitoredFaults))])
 	return p

@@ -1,0 +1,151 @@
+package proxy
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/raftmq/raftmq/remoting"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+// A consumer is live if any proxy has had a request from it within silenceMax, on whichever connection. Each proxy
+// withdraws a consumer that has been silent for longer from all its broker groups, so their consumer lists have exactly
+// the live instances. Leases are renewed while an instance is listed, and its filter stays in force.
+
+const (
+	// silenceMax is how long a live consumer may be silent: the slowest sends a heartbeat every 30 s.
+	silenceMax = protocol.SilenceMax
+	// returnTime is how long after its last sign of life brokers keep the messages that only a withdrawn consumer
+	// subscribes to. They give as long to any client that has lost its connection.
+	returnTime = time.Minute
+)
+
+// standing is what brokers are told of a consumer.
+type standing int32
+
+const (
+	present   standing = iota
+	withdrawn          // it is not listed, but may return
+	departed           // as if it had shut down
+)
+
+// liveness tracks whether a session's consumer is live. Its times are ns since the session began.
+type liveness struct {
+	session       *session
+	disconnected  atomic.Int64 // when a telemetry stream last ended while the client was present
+	seenElsewhere atomic.Int64 // when a broker last listed the client through another proxy
+	told          atomic.Int32 // the standing that all its broker groups know
+}
+
+func (l *liveness) since(at *atomic.Int64) time.Duration {
+	return time.Since(l.session.came) - time.Duration(at.Load())
+}
+
+func (l *liveness) setNow(at *atomic.Int64) { at.Store(int64(time.Since(l.session.came))) }
+
+func (l *liveness) standing() standing {
+	switch silence := l.session.silence(); {
+	case silence <= silenceMax:
+		return present
+	case min(silence, l.since(&l.disconnected)) <= returnTime:
+		return withdrawn
+	}
+	return departed
+}
+
+func (l *liveness) noteDisconnect() {
+	if l.standing() == present {
+		l.setNow(&l.disconnected)
+	}
+}
+
+// absence is how long nothing has been heard of the client, neither here nor, while it holds messages, through another
+// proxy.
+func (l *liveness) absence() time.Duration {
+	return min(l.session.silence(), l.since(&l.seenElsewhere))
+}
+
+// isUntold reports whether brokers have yet to learn of the client's silence.
+func (l *liveness) isUntold() bool { return l.standing() > standing(l.told.Load()) }
+
+// tell withdraws a silent consumer from all its broker groups.
+func (l *liveness) tell(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	now := l.standing()
+	var failed atomic.Bool
+	if data, topics := l.session.registration.heartbeat(); len(data.ConsumerDataSet) > 0 {
+		var all sync.WaitGroup
+		for _, broker := range l.session.proxy.routes.brokersOf(ctx, topics) {
+			all.Go(func() {
+				if l.withdraw(ctx, broker, data.ConsumerDataSet[0].GroupName) != nil {
+					failed.Store(true)
+				}
+			})
+		}
+		all.Wait()
+	}
+	if l.standing() == present { // it has returned, and its heartbeat may have arrived before these requests
+		l.session.registration.register(ctx)
+	} else if !failed.Load() {
+		l.told.Store(int32(now))
+	}
+}
+
+func (l *liveness) withdraw(ctx context.Context, broker, group string) error {
+	req := command(protocol.CodeUnregisterClient, &protocol.UnregisterClientHeader{ClientID: l.session.id, ConsumerGroup: group}, nil)
+	if l.standing() != departed {
+		req = aboutSilentClient(req)
+	}
+	_, err := l.session.brokers.invokeIdempotent(ctx, broker, req)
+	return err
+}
+
+func aboutSilentClient(req *remoting.Command) *remoting.Command {
+	req.Ext = append(req.Ext, protocol.Field{Key: protocol.FieldSilent, Value: "true"})
+	return req
+}
+
+// isDead reports whether a silent consumer is live at no other proxy either. It asks the broker groups of the leases
+// that it holds; without any answer the result is false. A client that was listed gets silenceMax to appear again: it
+// may have lost that proxy too.
+func (l *liveness) isDead(held []lease) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
+	defer cancel()
+	groups := map[string]string{} // consumer groups by broker group
+	for i := range held {
+		groups[held[i].receipt.BrokerName] = held[i].group
+	}
+	var answered atomic.Bool
+	var all sync.WaitGroup
+	for broker, group := range groups {
+		all.Go(func() {
+			if listed, err := l.isListedElsewhere(ctx, broker, group); listed {
+				l.setNow(&l.seenElsewhere)
+			} else if err == nil {
+				answered.Store(true)
+			}
+		})
+	}
+	all.Wait()
+	return answered.Load() && l.absence() > silenceMax
+}
+
+func (l *liveness) isListedElsewhere(ctx context.Context, broker, group string) (bool, error) {
+	if err := l.withdraw(ctx, broker, group); err != nil {
+		return false, err
+	}
+	req := command(protocol.CodeGetConsumerListByGroup, &protocol.ConsumerGroupHeader{ConsumerGroup: group}, nil)
+	resp, err := l.session.brokers.invoke(ctx, broker, aboutSilentClient(req))
+	if hasRemark(err, protocol.RemarkNoConsumers(group)) {
+		return false, nil
+	}
+	var list protocol.ConsumerList
+	if err == nil {
+		err = list.Decode(resp.Body)
+	}
+	return slices.Contains(list.ConsumerIDList, l.session.id), err
+}

@@ -1,0 +1,77 @@
+package proxy
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+
+	"github.com/raftmq/raftmq/test/grpcapp"
+)
+
+func TestTheFilterOfADeadConsumerEndsAfterAMinute(t *testing.T) {
+	for _, push := range []bool{true, false} {
+		bubble(t, 3, func(t *testing.T, c *cluster) {
+			c.createGroup(true, 16, "T")
+			subscribe := func(id, tags string, member int) *grpcapp.Consumer {
+				consumer, err := grpcapp.NewConsumer(grpcapp.Options{ID: id, Endpoints: []string{hostOf(member) + ":8081"}, Dial: c.net.Host(appHost).Dial},
+					grpcapp.Subscription{Group: "g", Topic: "T", Tag: tags, Push: push})
+				c.sim.Must(err)
+				return consumer
+			}
+			old := subscribe("old", "A||B", (c.leader()+1)%3)
+			defer subscribe("consumer", "A", 0).Close()
+			pass(18 * time.Second)
+			old.Close()
+			died, app, key := time.Now(), c.dial(0), "key"
+			for _, tag := range []string{"B", "A"} {
+				send(t, app, newMessage("T", tag, func(s *pb.SystemProperties) { s.MessageType, s.MessageGroup, s.Tag = pb.MessageType_FIFO, &key, &tag }), pb.Code_OK)
+			}
+			req := receiveOf("T", time.Minute)
+			req.FilterExpression = &pb.FilterExpression{Type: pb.FilterType_TAG, Expression: "A"}
+			c.eventually("the message behind the dropped tag arrives", func() bool {
+				_, got := receives(t, app, req)
+				return len(got) > 0
+			})
+			if waited := time.Since(died); waited < returnTime || waited > returnTime+sessionScan+2*time.Second {
+				t.Errorf("push %t: it arrived after %v", push, waited)
+			}
+		})
+	}
+}
+
+func TestRenewalsBehindABalancerWithAConnectionForEachRequest(t *testing.T) {
+	ask := func(c *pushClient) { c.receive("next", 0, 0) }
+	endStream := func(c *pushClient) { sessionOf(c.context()).leases.renewals.doubtAll() }
+	after := func(d time.Duration) func(*pushClient) { return func(*pushClient) { pass(d) } }
+	type steps []func(*pushClient)
+	for _, tt := range []struct {
+		name    string
+		steps   steps
+		renewed bool
+	}{
+		{"the client asks again", steps{ask}, true},
+		{"its cache is full", nil, true},
+		{"its stream times out", steps{ask, after(time.Second), endStream, after(time.Second), ask}, true},
+		{"its stream times out while its cache is full", steps{after(10 * time.Second), endStream}, true},
+		{"it asks other proxies in between", steps{after(40 * time.Second), ask}, true},
+		{"its connection to the balancer breaks", steps{endStream, after(time.Second), ask}, false},
+		{"its receive times out", steps{after(24 * time.Second), ask}, false},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := &pushClient{newScript(t), "GO", &connection{}}
+				first := func(c *pushClient) { c.receive("first", 0, 0, 10) }
+				for _, step := range slices.Concat(steps{ask, ask, first}, tt.steps) {
+					step(c)
+					c.reconnect()
+				}
+				if got := c.renewedOffsets(); (len(got) > 0) != tt.renewed {
+					t.Errorf("renewed %v", got)
+				}
+			})
+		})
+	}
+}

@@ -1,0 +1,147 @@
+package proxy
+
+import (
+	"context"
+	"crypto/rand"
+	"time"
+
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+// A push consumer has one receive at a time for each of its assignments, and all of them share its window. While it may
+// have an idle listener, they wait at the brokers. Otherwise they only look there now and then, so that a new message
+// goes to an instance that waits for it.
+
+const (
+	// busyPause is the time between two looks of a busy instance.
+	busyPause = 500 * time.Millisecond
+	// The client for Python runs its receives on a pool of at least pythonReceivers threads. If they are all in use, a
+	// receive waits only for pythonPoll, because others may be queued behind it.
+	pythonReceivers = 5
+	pythonPoll      = time.Second
+)
+
+// grant is what the window allows a receive to take.
+type grant struct {
+	messages int
+	isBusy   bool // the instance may have no idle listener
+	isProbe  bool // the window is full
+}
+
+// takeForPush returns as many messages as the client's window has room for, and waits for room and for messages. The
+// client holds them from then on.
+func (r *receive) takeForPush(ctx context.Context) ([]received, error) {
+	k, poll := &r.session.leases, time.Duration(r.header.PollTime)*time.Millisecond
+	receives := k.renewals.receives.Add(1)
+	defer k.renewals.receives.Add(-1)
+	if r.session.language == protocol.Python && receives >= pythonReceivers {
+		poll = min(poll, pythonPoll)
+	}
+	until := time.Now().Add(poll)
+	for nextLook := time.Now(); ; nextLook = time.Now().Add(busyPause) {
+		g, err := r.awaitGrant(ctx, nextLook, until)
+		if err != nil {
+			return nil, err
+		}
+		one := *r
+		one.header.MaxMsgNums, one.header.PollTime = min(r.header.MaxMsgNums, int32(g.messages)), max(time.Until(until).Milliseconds(), 0)
+		if g.isBusy {
+			one.header.PollTime = 0
+		}
+		messages, err := one.takeAnywhere(ctx)
+		k.renewals.noteTaken(r.push, g, len(messages) >= int(one.header.MaxMsgNums))
+		if len(messages) > 0 {
+			if messages = r.hold(messages); len(messages) > 0 {
+				return messages, nil
+			}
+			r.header.AttemptID = rand.Text() // a repeated attempt would get the postponed messages back at once
+		} else if err != nil || !g.isBusy {
+			return nil, err
+		}
+		if !time.Now().Before(until) {
+			return nil, nil
+		}
+	}
+}
+
+// awaitGrant waits until the receive may take messages, which for a busy instance is not before nextLook.
+func (r *receive) awaitGrant(ctx context.Context, nextLook, until time.Time) (grant, error) {
+	for {
+		g, retryAt, changed := r.session.leases.renewals.grant(r.push, nextLook)
+		if g.messages > 0 {
+			return g, nil
+		}
+		if !time.Now().Before(until) {
+			return g, errNoMessage
+		}
+		select {
+		case <-changed:
+		case <-time.After(min(time.Until(retryAt), time.Until(until))):
+		case <-r.session.left:
+			return g, errLeft
+		case <-r.session.proxy.stopping:
+			return g, errNoMessage
+		case <-ctx.Done():
+			return g, ctx.Err()
+		}
+	}
+}
+
+// hold starts to renew the leases of the messages that fit into one answer, and returns those.
+func (r *receive) hold(messages []received) []received {
+	messages = r.cutAtOversize(messages)
+	r.push.oversize = isOversize(messages[0])
+	r.push.unreadable = r.push.oversize && r.session.limitsElements()
+	return r.session.leases.hold(r.push, messages)
+}
+
+// grant returns what a receive may take now. If that is nothing, it may be more at retryAt or once changed is closed.
+//
+// The room is divided and not reserved, so that a broker group that is quiet or down keeps none from the others. Every
+// receive gets at least one message, and so none starves.
+func (r *renewals) grant(a *pushAnswer, nextLook time.Time) (g grant, retryAt time.Time, changed <-chan struct{}) {
+	now := time.Now()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	room, idle := r.window.size(now)-r.window.ahead(), r.window.capacity(now)-len(r.held)
+	if now.Sub(r.settled[assignment{}]) < renewEvery { // it acknowledges through other proxies too, so it holds fewer
+		idle = room
+	}
+	switch {
+	case room <= 0:
+		g, room, retryAt = grant{isBusy: true, isProbe: true}, 1, r.window.nextProbe(a.ordered)
+	case idle <= 0:
+		g.isBusy, r.window.probes = true, 0
+	default:
+		room, r.window.probes = min(room, idle), 0
+	}
+	if g.isBusy && nextLook.After(retryAt) {
+		retryAt = nextLook
+	}
+	if now.Before(retryAt) {
+		return grant{}, retryAt, r.changed.next()
+	}
+	sharers := max(int(r.receives.Load()), a.brokerGroups)
+	if r.backlogged[a.assignment] {
+		sharers = min(sharers, len(r.backlogged))
+	}
+	g.messages = (room + sharers - 1) / sharers
+	return g, retryAt, nil
+}
+
+// noteTaken records whether a receive has got all that it was granted.
+func (r *renewals) noteTaken(a *pushAnswer, g grant, all bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !all {
+		delete(r.backlogged, a.assignment)
+		return
+	}
+	if r.backlogged == nil || len(r.backlogged) >= streamsMax {
+		r.backlogged = map[assignment]bool{}
+	}
+	r.backlogged[a.assignment] = true
+	if g.isProbe {
+		r.window.probes++
+	}
+}

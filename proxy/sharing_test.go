@@ -1,0 +1,218 @@
+package proxy
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/race"
+	"github.com/raftmq/raftmq/remoting/message"
+	"github.com/raftmq/raftmq/remoting/protocol"
+	"github.com/raftmq/raftmq/test/grpcapp"
+)
+
+// team is consumer group g, which works on numbered jobs from topic T.
+type team struct {
+	grpcapp.Team
+	cluster   *cluster
+	instances []*grpcapp.Client
+	jobs      int
+}
+
+func (c *cluster) createGroup(ordered bool, retries int32, topics ...string) {
+	group := protocol.DefaultSubscriptionGroupConfig("g")
+	group.ConsumeMessageOrderly, group.RetryMaxTimes = ordered, retries
+	c.sim.Must(c.admin.Admin().CreateGroup(c.sim.Ctx, "c", group))
+	for _, topic := range topics {
+		c.sim.Must(c.admin.Admin().CreateTopicAt(c.sim.Ctx, hostOf(0)+":10911", client.TopicSpec{Name: topic}))
+	}
+}
+
+func withTeam(t *testing.T, ordered bool, work func(job int) (time.Duration, bool), test func(*testing.T, *team)) {
+	bubble(t, 1, func(t *testing.T, c *cluster) {
+		c.createGroup(ordered, 1, "T")
+		w := &team{cluster: c, Team: grpcapp.Team{Group: "g", Topic: "T", Ordered: ordered, Work: func(job string) (time.Duration, bool) {
+			number, _ := strconv.Atoi(job)
+			return work(number)
+		}}}
+		defer func() {
+			for _, in := range w.instances {
+				in.Close()
+			}
+		}()
+		test(t, w)
+	})
+}
+
+func (w *team) join(listeners int) *grpcapp.Client {
+	o := grpcapp.Options{ID: fmt.Sprint("worker ", len(w.instances)), Endpoints: []string{hostOf(0) + ":8081"}, Dial: w.cluster.net.Host(appHost).Dial}
+	in, err := w.Join(o, listeners)
+	w.cluster.sim.Must(err)
+	w.instances = append(w.instances, in)
+	return in
+}
+
+// offer sends jobs all at once, each with a message group of its own.
+func (w *team) offer(count int) {
+	producer := w.cluster.admin.NewProducer(client.ProducerOptions{Group: "planner"})
+	var sends sync.WaitGroup
+	for range count {
+		job := strconv.Itoa(w.jobs)
+		w.jobs++
+		sends.Go(func() {
+			m := &client.Message{Topic: "T", Body: []byte(job), Properties: map[string]string{message.PropertyShardingKey: job}}
+			if _, err := producer.Send(w.cluster.sim.Ctx, m); err != nil {
+				w.cluster.t.Error(err)
+			}
+			w.Offer(job)
+		})
+	}
+	sends.Wait()
+}
+
+// startAll waits until no job waits, and checks how long any has waited beside an idle listener.
+func (w *team) startAll(needlessMax time.Duration) {
+	w.cluster.t.Helper()
+	for began := time.Now(); w.Waiting() > 0 && time.Since(began) < 20*time.Minute; {
+		pass(100 * time.Millisecond)
+	}
+	r := w.Report()
+	w.cluster.t.Logf("%+v", r)
+	if r.NeedlessWait > needlessMax || w.Waiting() > 0 {
+		w.cluster.t.Errorf("jobs waited for %v beside an idle listener, want at most %v; %d still wait", r.NeedlessWait, needlessMax, w.Waiting())
+	}
+}
+
+func TestNoJobWaitsLongBesideAnIdleListener(t *testing.T) {
+	race.SkipLong(t)
+	each := func(d time.Duration) func(int) (time.Duration, bool) {
+		return func(int) (time.Duration, bool) { return d, true }
+	}
+	changeAt := func(first int, before, after time.Duration) func(int) (time.Duration, bool) {
+		return func(job int) (time.Duration, bool) {
+			if job < first {
+				return before, true
+			}
+			return after, true
+		}
+	}
+	uneven := func(job int) (time.Duration, bool) {
+		return time.Duration(xxhash.Sum64String(strconv.Itoa(job)) % uint64(4*time.Second)), true
+	}
+	burst := func(jobs int) func(*team) {
+		return func(w *team) {
+			for range 4 {
+				w.join(defaultListeners)
+			}
+			pass(time.Second)
+			w.offer(jobs)
+		}
+	}
+	scaleOut := func(w *team) {
+		w.offer(500)
+		w.join(defaultListeners)
+		pass(15 * time.Second)
+		w.join(defaultListeners)
+		w.join(defaultListeners)
+	}
+	manyListeners := func(w *team) {
+		w.offer(800)
+		w.join(150)
+	}
+	for _, tt := range []struct {
+		name string
+		work func(job int) (time.Duration, bool)
+		load func(*team)
+		want time.Duration
+	}{
+		{"a burst of short jobs", each(200 * time.Millisecond), burst(600), 1500 * time.Millisecond},
+		{"a burst of long jobs with listeners to spare", each(time.Minute), burst(40), time.Second},
+		{"instances join during a backlog", each(2 * time.Second), scaleOut, 5 * time.Second},
+		{"instances join during a backlog of long jobs", each(20 * time.Second), scaleOut, 41 * time.Second},
+		{"instances join during a backlog of uneven jobs", uneven, scaleOut, 6 * time.Second},
+		{"an instance has many listeners", each(5 * time.Second), manyListeners, 16 * time.Second},
+		{"an instance has many listeners and uneven jobs", uneven, manyListeners, 6 * time.Second},
+		{"jobs become slow", changeAt(200, 0, 5*time.Second), func(w *team) {
+			burst(200)(w)
+			pass(2 * time.Second)
+			w.offer(240)
+		}, 11 * time.Second},
+		{"one instance is stuck, and jobs trickle in", changeAt(20, time.Hour, 0), func(w *team) {
+			w.offer(20)
+			w.join(defaultListeners)
+			pass(pollMax + time.Second)
+			w.join(defaultListeners)
+			for range 30 {
+				pass(730 * time.Millisecond)
+				w.offer(1)
+			}
+		}, time.Second},
+		{"many jobs keep failing", func(job int) (time.Duration, bool) { return 0, job%3 > 0 }, burst(400), time.Second},
+		{"a whole window of jobs keeps failing", func(job int) (time.Duration, bool) { return 0, job >= 30 }, func(w *team) {
+			w.offer(30)
+			w.join(defaultListeners)
+			pass(time.Second)
+			w.offer(100)
+		}, 20 * time.Second},
+	} {
+		for _, ordered := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s, ordered %t", tt.name, ordered), func(t *testing.T) {
+				withTeam(t, ordered, tt.work, func(_ *testing.T, w *team) {
+					tt.load(w)
+					w.startAll(tt.want)
+				})
+			})
+		}
+	}
+}
+
+func TestOperatorsSeeWhatAnInstanceHolds(t *testing.T) {
+	withTeam(t, false, func(int) (time.Duration, bool) { return time.Hour, true }, func(t *testing.T, w *team) {
+		w.offer(100)
+		w.join(defaultListeners)
+		pass(time.Second)
+		if r, err := w.cluster.admin.Admin().Running(t.Context(), "g", "worker 0"); err != nil || r.Held == nil || *r.Held != defaultListeners {
+			t.Errorf("%+v, %v", r, err)
+		}
+	})
+}
+
+// The other jobs take longer than the process survives beside job 0, and there is only one retry.
+func TestOnlyTheMessageThatKillsItsConsumersBecomesADeadLetter(t *testing.T) {
+	for _, ordered := range []bool{false, true} {
+		var kills atomic.Bool
+		work := func(job int) (time.Duration, bool) {
+			kills.CompareAndSwap(false, job == 0)
+			return 3 * time.Second, true
+		}
+		withTeam(t, ordered, work, func(t *testing.T, w *team) {
+			w.offer(12)
+			in := w.join(defaultListeners)
+			for range 400 {
+				if pass(time.Second); kills.Swap(false) {
+					in.Close()
+					in = w.join(defaultListeners)
+				}
+			}
+			finished := 0
+			for _, n := range w.Report().Finished {
+				finished += n
+			}
+			req := receiveOf(message.DLQTopic("g"), time.Minute)
+			req.Group = &pb.Resource{Name: "inspector"}
+			_, dead := receives(t, w.cluster.dial(0), req)
+			isCulprit := slices.EqualFunc(dead, []string{"0"}, func(m *pb.Message, job string) bool { return string(m.Body) == job })
+			if crashes := len(w.instances) - 1; crashes != 4 || finished != 11 || !isCulprit {
+				t.Errorf("ordered %t: %d crashes, %d jobs finished, dead letters %v", ordered, crashes, finished, dead)
+			}
+		})
+	}
+}
