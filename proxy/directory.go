@@ -45,7 +45,12 @@ func (d *directory) address(ctx context.Context, name string, attempt int) (stri
 	if d.members[name] != nil && attempt%2 == 0 && (d.failed == nil || !d.failed(name)) {
 		return memberPrefix + name, nil
 	}
-	if addr, ok := d.known(name, attempt > 0); ok {
+	return d.leader(ctx, name, attempt > 0)
+}
+
+// leader returns the address that a NameServer gives for a broker group. After a failure it asks again.
+func (d *directory) leader(ctx context.Context, name string, failed bool) (string, error) {
+	if addr, ok := d.known(name, failed); ok {
 		return addr, nil
 	}
 	asked := d.asking.DoChan("", func() (any, error) { return nil, d.ask() })

@@ -87,7 +87,12 @@ func (b *brokerClient) attempt(ctx context.Context, broker string, attempt int, 
 		conns = b.sends
 	}
 	own := b.credentials(ctx)
-	resp, err := conns.Invoke(ctx, addr, own.sign(req))
+	var resp *remoting.Command
+	if strings.HasPrefix(addr, memberPrefix) {
+		resp, err = conns.Invoke(ctx, addr, own.sign(req))
+	} else {
+		resp, err = b.session.proxy.invokeWatched(ctx, conns, remoteMember{broker, addr}, own, req)
+	}
 	if err != nil && conns == b.sends && ctx.Err() != nil {
 		b.sends.CloseAddr(addr) // the broker drops what still waits there for a leader
 	}

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"context"
+	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -57,7 +58,7 @@ func (l *liveness) standing() standing {
 }
 
 func (l *liveness) noteDisconnect() {
-	if l.standing() == present {
+	if l.standing() == present && !l.session.proxy.isStopping() {
 		l.setNow(&l.disconnected)
 	}
 }
@@ -66,6 +67,15 @@ func (l *liveness) noteDisconnect() {
 // proxy.
 func (l *liveness) absence() time.Duration {
 	return min(l.session.silence(), l.since(&l.seenElsewhere))
+}
+
+// hasExited reports whether the client has hung up on a standalone proxy on its own machine, and has not been heard of
+// since. No network lies between them, so its process has ended.
+func (l *liveness) hasExited() bool {
+	s := l.session
+	from, ok := s.from.(interface{ AddrPort() netip.AddrPort })
+	isLocal := ok && from.AddrPort().Addr().IsLoopback() && len(s.proxy.options.Members) == 0
+	return isLocal && l.disconnected.Load() > max(s.seen.Load(), l.seenElsewhere.Load())
 }
 
 // isUntold reports whether brokers have yet to learn of the client's silence.

@@ -33,6 +33,7 @@ type Proxy struct {
 	groups        *settings[protocol.SubscriptionGroupConfig]
 	spread        spread
 	silent        silentGroups
+	watchdogs     watchdogs
 	sends         *memory.Budget // for those that have no answer yet
 	server        *grpc.Server
 	dial          func(ctx context.Context, addr string) (net.Conn, error)

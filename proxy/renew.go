@@ -65,7 +65,7 @@ func (k *leaseKeeper) renew() {
 			return
 		}
 		if l := &k.session.liveness; l.standing() != present && l.isDead(k.renewals.all()) {
-			k.endLeases(k.renewals.all(), leaseChange{keeps: true, suspend: true, died: true})
+			k.reportDeath()
 			continue
 		}
 		k.renewDue()
@@ -90,9 +90,17 @@ func (k *leaseKeeper) renewDue() {
 	})
 }
 
+// reportDeath gives back the messages of a consumer that has ended without shutting down.
+func (k *leaseKeeper) reportDeath() {
+	k.endLeases(k.renewals.all(), leaseChange{keeps: true, suspend: true, died: true})
+}
+
 // abandon stops renewing without giving anything back, because the consumer may still be working. If the proxy is
-// stopping, the leases are renewed one last time.
+// stopping, the leases are renewed one last time. A sidecar stops after its application, and knows better.
 func (k *leaseKeeper) abandon() {
+	if k.session.liveness.hasExited() {
+		k.reportDeath()
+	}
 	last := k.renewals.all()
 	if k.renewals.release(last...); !k.session.proxy.isStopping() {
 		return

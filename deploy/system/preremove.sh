@@ -4,8 +4,8 @@ set -e
 
 [ "$1" = remove ] || [ "$1" = 0 ] || exit 0
 if [ -d /run/systemd/system ]; then
-  systemctl stop raftmq-broker.service raftmq-namesrv.service
+  systemctl stop raftmq-broker.service raftmq-namesrv.service raftmq-proxy.service
 fi
 if command -v systemctl >/dev/null; then
-  systemctl --quiet disable raftmq-broker.service raftmq-namesrv.service
+  systemctl --quiet disable raftmq-broker.service raftmq-namesrv.service raftmq-proxy.service
 fi

@@ -20,7 +20,7 @@ import (
 // TestDeployUnitsCallRealCommands parses the command lines of the systemd units with the command tree.
 func TestDeployUnitsCallRealCommands(t *testing.T) {
 	units, err := filepath.Glob("../../../deploy/*.service")
-	if err != nil || len(units) != 2 {
+	if err != nil || len(units) != 3 {
 		t.Fatalf("units: %v, %v", units, err)
 	}
 	for _, unit := range units {
@@ -68,6 +68,7 @@ func TestDeploymentsOpenThePortsOfClients(t *testing.T) {
 func TestDeployUnitsAreValid(t *testing.T) {
 	needed := map[string][]string{
 		"raftmq-broker.service":  {"StartLimitIntervalSec=0", "OOMPolicy=continue", "LimitCORE=1", "Restart=always"},
+		"raftmq-proxy.service":   {"StartLimitIntervalSec=0", "Restart=always"},
 		"raftmq-namesrv.service": {"StartLimitIntervalSec=0", "Restart=always"},
 	}
 	analyze, err := exec.LookPath("systemd-analyze")

@@ -5,12 +5,14 @@ import (
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/node/process"
+	"github.com/raftmq/raftmq/cmd/internal/node/tlsport"
 	"github.com/raftmq/raftmq/config"
 )
 
 type proxyCommand struct {
 	settings command.Settings
 	pidFile  string
+	tls      tlsport.Files
 }
 
 // NewProxy returns the command "raftmq proxy".
@@ -19,10 +21,13 @@ func NewProxy(env command.Environment) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "proxy",
 		Short: "Run a standalone gRPC proxy for RocketMQ 5 clients",
-		Long: `Serve RocketMQ 5 gRPC clients from a process without a broker. Every broker already has a gRPC port, so a
-proxy is needed only where clients cannot reach the brokers. A proxy stores nothing on disk, and any number of
-proxies can run behind one address.`,
+		Long: `Serve RocketMQ 5 gRPC clients from a process without a broker. On an application's own machine, it lets the
+clients survive the death of a broker's machine. It also serves clients that cannot reach the brokers.
+
+A proxy needs neither the cluster file nor a secret: it passes on the credentials of its clients. It stores
+nothing on disk, and any number of proxies can run behind one address.`,
 		Example: `  raftmq proxy --namesrv "10.0.0.1:9876;10.0.0.2:9876"
+  raftmq proxy --listen 127.0.0.1:8081 --namesrv "10.0.0.1:9876;10.0.0.2:9876" --tls-ca ca.pem
   raftmq proxy -c cluster.hcl --listen :8081`,
 		Args: command.Usage(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd) },
@@ -34,6 +39,9 @@ proxies can run behind one address.`,
 	o.settings.Add(cmd, "log.level", "log-level", "", "log `LEVEL`")
 	command.CompleteFlag(cmd, "log-level", command.LogLevels...)
 	cmd.Flags().StringVar(&o.pidFile, "pid-file", "", "write the ID of the serving process to `FILE`")
+	cmd.Flags().StringVar(&o.tls.CA, "tls-ca", "", "connect to the cluster with TLS, and trust the CA bundle in `FILE`")
+	cmd.Flags().StringVar(&o.tls.Certificate, "tls-cert", "", "`FILE` with a client certificate, if the cluster requires one")
+	cmd.Flags().StringVar(&o.tls.Key, "tls-key", "", "`FILE` with the private key of --tls-cert")
 	return cmd
 }
 
@@ -46,5 +54,20 @@ func (o *proxyCommand) run(cmd *cobra.Command) error {
 	if c.GRPC.Listen == "" {
 		return command.Usagef("the cluster file disables the gRPC port; specify an address with --listen :8081")
 	}
-	return process.RunProxy(cmd.Context(), process.Options{Env: o.settings.Env, Config: c, Load: load, PidFile: o.pidFile})
+	options := process.Options{Env: o.settings.Env, Config: c, Load: load, PidFile: o.pidFile}
+	if (o.tls.Certificate == "") != (o.tls.Key == "") {
+		return command.Usagef("--tls-cert and --tls-key must be given together")
+	}
+	if o.tls != (tlsport.Files{}) {
+		certificates, err := tlsport.Load(o.tls, nil, func(err error) {
+			if err != nil {
+				cmd.PrintErrln("new certificate rejected; keeping the previous one:", err)
+			}
+		})
+		if err != nil {
+			return command.Usagef("TLS: %w", err)
+		}
+		options.ProxyDial = certificates.Dial
+	}
+	return process.RunProxy(cmd.Context(), options)
 }

@@ -161,6 +161,9 @@ func (p *process) dialForClients() dialer {
 
 // dial returns how this node reaches others, nil for plain TCP.
 func (p *process) dial() func(ctx context.Context, address string) (net.Conn, error) {
+	if p.proxyDial != nil {
+		return p.machine.Bind(p.proxyDial)
+	}
 	if p.certificates == nil || !p.config.TLS.BetweenNodes {
 		return p.machine.Dial
 	}

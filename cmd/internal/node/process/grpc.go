@@ -94,6 +94,7 @@ func RunProxy(ctx context.Context, o Options) error {
 	if err := p.loadCertificates(c.Node); err != nil {
 		return err
 	}
+	p.proxyDial = o.ProxyDial
 	ln, err := p.listenGRPC(c.GRPC.Listen)
 	if err != nil {
 		return err

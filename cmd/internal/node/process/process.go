@@ -43,6 +43,8 @@ type process struct {
 	secondGRPCAt string
 	// certificates are this node's; nil if it has none.
 	certificates *tlsport.Certificates
+	// proxyDial is Options.ProxyDial.
+	proxyDial dialer
 	// secrets are the Raft secrets, the NameServer secret and the admin token.
 	secrets secrets
 	// nameServerReady says what the NameServer of this process waits for; nil if there is none.

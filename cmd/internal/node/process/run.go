@@ -20,4 +20,6 @@ type Options struct {
 	// File is the cluster file that Load reads, if a node is to notice edits of its addresses without a reload.
 	File    string
 	Initial Initial
+	// ProxyDial, unless nil, is how a standalone proxy connects to the cluster, whatever the cluster file says of TLS.
+	ProxyDial dialer
 }

@@ -13,7 +13,7 @@ import (
 
 func (d *driver) subscription(r *request) (*rmq.Config, map[string]*rmq.FilterExpression) {
 	config := d.config
-	config.ConsumerGroup = r.Group
+	config.ConsumerGroup, _, _ = strings.Cut(r.Group, "/")
 	kind := rmq.TAG
 	if r.SQL {
 		kind = rmq.SQL92

@@ -84,7 +84,7 @@ const actions = {
     return { id: receipt.messageId };
   },
   async push(r) {
-    const consumer = new PushConsumer({ ...options, consumerGroup: r.group, subscriptions: subscriptions(r), messageListener: listener(r.group) });
+    const consumer = new PushConsumer({ ...options, consumerGroup: r.group.split('/')[0], subscriptions: subscriptions(r), messageListener: listener(r.group) });
     await consumer.startup();
     clients.set(r.group, consumer);
   },
@@ -96,7 +96,7 @@ const actions = {
   subscribe: r => clients.get(r.group).subscribeLite(r.lite, starts[r.from]?.(r.at)),
   unsubscribe: r => clients.get(r.group).unsubscribeLite(r.lite),
   async simple(r) {
-    const consumer = new SimpleConsumer({ ...options, consumerGroup: r.group, subscriptions: subscriptions(r), awaitDuration: r.wait });
+    const consumer = new SimpleConsumer({ ...options, consumerGroup: r.group.split('/')[0], subscriptions: subscriptions(r), awaitDuration: r.wait });
     await consumer.startup();
     clients.set(r.group, consumer);
   },

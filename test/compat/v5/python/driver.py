@@ -131,7 +131,7 @@ def start(r, consumer):
 
 
 def push(r):
-    return start(r, PushConsumer(configuration(), r["group"], Listener(r["group"]), subscription(r)))
+    return start(r, PushConsumer(configuration(), r["group"].split("/")[0], Listener(r["group"]), subscription(r)))
 
 
 def lite_push(r):
@@ -150,7 +150,7 @@ def unsubscribe(r):
 
 
 def simple(r):
-    return start(r, SimpleConsumer(configuration(), r["group"], subscription(r), await_duration=r["wait"] // 1000))
+    return start(r, SimpleConsumer(configuration(), r["group"].split("/")[0], subscription(r), await_duration=r["wait"] // 1000))
 
 
 def receive(r):

@@ -1,0 +1,128 @@
+package proxy
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/raftmq/raftmq/remoting"
+)
+
+const (
+	// watchEvery is how often a watchdog looks at its requests, and how long one must have waited to cause a ping.
+	watchEvery = 250 * time.Millisecond
+	// pingTime is how long a member may take to answer a ping, and pingPause the time until the next one if it does.
+	pingTime  = 500 * time.Millisecond
+	pingPause = time.Second
+)
+
+// watchdogs end the requests that wait for a dead or frozen member of another process. Its connections stay open, so a
+// long poll would notice nothing for pollMax. A member is given up only if it does not answer a ping and the
+// NameServers name another one for its broker group: one that is just slow keeps its requests. The zero value is ready.
+type watchdogs struct {
+	mu     sync.Mutex
+	byName map[remoteMember]*watchdog
+}
+
+type remoteMember struct{ broker, address string }
+
+// watchdog watches one member for as long as requests wait for it.
+type watchdog struct {
+	remoteMember
+	proxy   *Proxy
+	waiting map[*watchedRequest]bool // guarded by watchdogs.mu
+}
+
+type watchedRequest struct {
+	began       time.Time
+	credentials credentials
+	connections *remoting.Client
+	cancel      context.CancelFunc
+}
+
+// invokeWatched sends a request to a member of another process, and fails as soon as that member is given up.
+func (p *Proxy) invokeWatched(ctx context.Context, conns *remoting.Client, m remoteMember, c credentials, req *remoting.Command) (*remoting.Command, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	all, r := &p.watchdogs, &watchedRequest{time.Now(), c, conns, cancel}
+	all.mu.Lock()
+	w := all.byName[m]
+	if w == nil {
+		if all.byName == nil {
+			all.byName = map[remoteMember]*watchdog{}
+		}
+		w = &watchdog{remoteMember: m, proxy: p, waiting: map[*watchedRequest]bool{}}
+		all.byName[m] = w
+		time.AfterFunc(watchEvery, w.check)
+	}
+	w.waiting[r] = true
+	all.mu.Unlock()
+	defer func() {
+		all.mu.Lock()
+		defer all.mu.Unlock()
+		delete(w.waiting, r)
+	}()
+	return conns.Invoke(ctx, m.address, c.sign(req))
+}
+
+// check looks at the member once, and schedules the next look unless no request waits any more.
+func (w *watchdog) check() {
+	overdue, isNeeded := w.findOverdue()
+	pause := watchEvery
+	switch {
+	case !isNeeded:
+		return
+	case overdue == nil:
+	case w.answers(overdue.credentials):
+		pause = pingPause
+	case w.isReplaced():
+		w.giveUp()
+	default:
+		pause = directoryPause
+	}
+	time.AfterFunc(pause, w.check)
+}
+
+// findOverdue returns a request that has waited for watchEvery, if any. If none waits at all, it removes the watchdog.
+func (w *watchdog) findOverdue() (overdue *watchedRequest, isNeeded bool) {
+	all := &w.proxy.watchdogs
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for r := range w.waiting {
+		if time.Since(r.began) >= watchEvery {
+			return r, true
+		}
+	}
+	if len(w.waiting) == 0 {
+		delete(all.byName, w.remoteMember)
+	}
+	return nil, len(w.waiting) > 0
+}
+
+// answers pings the member. The proxy has no credentials of its own, and a ping without any would be logged as denied.
+func (w *watchdog) answers(c credentials) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), pingTime)
+	defer cancel()
+	_, err := w.proxy.own.brokers.general.Invoke(ctx, w.address, c.sign(ping))
+	return err == nil
+}
+
+func (w *watchdog) isReplaced() bool {
+	address, err := w.proxy.directory.leader(context.Background(), w.broker, true) // within the client's timeout
+	return err == nil && address != w.address
+}
+
+// giveUp ends the requests and closes their connections, so that the member drops them if it comes back.
+func (w *watchdog) giveUp() {
+	all := &w.proxy.watchdogs
+	all.mu.Lock()
+	waiting := w.waiting
+	w.waiting = map[*watchedRequest]bool{}
+	all.mu.Unlock()
+	w.proxy.logger.Info("member does not answer and has been replaced; repeating its requests", "broker", w.broker, "address", w.address)
+	w.proxy.own.brokers.general.CloseAddr(w.address)
+	for r := range waiting {
+		r.connections.CloseAddr(w.address)
+		r.cancel() // it may still be dialling
+	}
+}
