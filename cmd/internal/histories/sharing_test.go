@@ -15,8 +15,8 @@ import (
 const (
 	jobTime = 2 * time.Second
 	// needlessWaitMax is how long jobs may wait while a listener is idle. The last ones of a backlog wait in the cache of
-	// a busy instance, for up to two jobs before them.
-	needlessWaitMax = 2*jobTime + time.Second
+	// a busy instance, for up to three jobs: two fill its window, and each of its receives may add a message.
+	needlessWaitMax = 3*jobTime + time.Second
 )
 
 // shareWork has gRPC push consumers with slow listeners work through two backlogs, in which a few jobs always fail. The
