@@ -149,7 +149,7 @@ func (a *admission) note(to raft.ServerID, level uint32) []byte {
 	note, _ := a.own.leaderNote()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	note.SetAside = a.setAside
+	note.SetAside, note.Copies = a.setAside, a.needs.Copies
 	isNonVoter := len(a.voters) > 0 && !slices.Contains(a.voters, ServerID(to))
 	note.Dispensable = isNonVoter || slices.ContainsFunc(a.dispensable, func(v diskspace.Voter) bool { return v.ID == string(to) })
 	return note.Encode()
@@ -176,7 +176,7 @@ func (a *admission) beginLocked(term uint64) {
 	if term > a.term {
 		inherited, _ := a.own.leaderNote()
 		a.term, a.reports, a.setAside, a.awaited = term, map[ServerID][]byte{}, inherited.SetAside, 0
-		a.absentSince, a.needs = map[ServerID]time.Time{}, diskspace.Needs{}
+		a.absentSince, a.needs = map[ServerID]time.Time{}, diskspace.Needs{Copies: inherited.Copies}
 	}
 }
 
@@ -209,7 +209,7 @@ func (a *admission) update() (informed bool) {
 	}
 	limits[diskspace.Ordinary].remark = own.remark
 	a.proposer.setLimits(limits)
-	a.own.setNote(diskspace.Note{SetAside: a.setAside}, true)
+	a.own.setNote(diskspace.Note{SetAside: a.setAside, Copies: a.needs.Copies}, true)
 
 	a.dispensable = nil
 	if a.commitsLocked(in) {
@@ -244,7 +244,7 @@ func (a *admission) gatherLocked(in *instance, own diskspace.Report, first, end 
 				silent++
 			}
 			a.absentSince[id] = cmp.Or(a.absentSince[id], time.Now())
-			a.group.Absent = append(a.group.Absent, diskspace.Absentee{Since: a.absentSince[id], Last: last})
+			a.group.Absent = append(a.group.Absent, diskspace.Absentee{Since: a.absentSince[id], Last: last, ID: string(id)})
 			continue
 		}
 		delete(a.absentSince, id)

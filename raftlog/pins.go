@@ -34,6 +34,13 @@ func (p *pins) pin(member raft.ServerID, from offset.Index) {
 	p.held[id] = pinned{from: from, until: time.Now().Add(pinTime)}
 }
 
+// releaseMembers ends the pins of all members.
+func (p *pins) releaseMembers() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	clear(p.held)
+}
+
 // hold keeps the whole log until release is called, which may be repeated.
 func (p *pins) hold() (release func()) {
 	p.mu.Lock()

@@ -105,8 +105,11 @@ func (r *retention) retain() error {
 		return nil
 	}
 	defer r.store.installing.Unlock()
+	if r.space.isNearlyFull() { // a member that catches up can start again from a later snapshot
+		r.pins.releaseMembers()
+	}
 	from := wanted
-	if ok, _ := log.HasSpace(); ok { // a member that catches up must not fill the disk
+	if ok, _ := log.HasSpace(); ok { // a backup must not keep the disk full
 		from = r.pins.floor(wanted, r.matchOf)
 	}
 	if urgent > log.FirstIndex() { // it may lack the room to store or checkpoint the entry that removed this log

@@ -131,7 +131,8 @@ func (w *spaceWatch) measure() {
 	w.learnStart(w.opts.Space.Retained())
 	log, wasFull := w.store.log, w.last.Load().Full
 	r, err := share.Measure(log.FreeBytes)
-	log.SetPromised(r.Promised)
+	note, _ := w.leaderNote()
+	log.SetPromised(r.Promised + note.Copies)
 	hasSpace, remark := log.HasSpace()
 	switch {
 	case !wasFull && !hasSpace:
@@ -142,7 +143,7 @@ func (w *spaceWatch) measure() {
 		w.logger.Info("disk space available again: accepting sends")
 		w.opts.notify(Notice{Kind: NoticeDiskFree})
 	}
-	r.Reserve, r.Full = log.ReserveBytes(), !hasSpace
+	r.Reserve, r.Full, r.LargestSegment = log.ReserveBytes(), !hasSpace, log.LargestSegment()
 	if r.Full {
 		r.SinceFull = max(int64(r.End-w.fullAt), 0)
 	}
@@ -196,6 +197,13 @@ func (w *spaceWatch) urgentCut() offset.Index {
 
 func (w *spaceWatch) isShort() bool { return w.last.Load().Full || w.starved.Load() }
 
+// isNearlyFull reports whether sends have less room left than the size of the reserve.
+func (w *spaceWatch) isNearlyFull() bool {
+	m := w.last.Load()
+	note, _ := w.leaderNote()
+	return m.encoded != nil && m.Free-m.Promised-note.SetAside < 2*m.Reserve
+}
+
 // missedCut returns a snapshot point at which this member, being short of space, would free more than at urgentCut if
 // it had the snapshot, or 0.
 func (w *spaceWatch) missedCut() offset.Index {
@@ -229,7 +237,7 @@ func (w *spaceWatch) setNote(note diskspace.Note, ok bool) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.note.SetAside, w.note.Dispensable, w.hasNote = note.SetAside, note.Dispensable, ok
+	w.note.SetAside, w.note.Copies, w.note.Dispensable, w.hasNote = note.SetAside, note.Copies, note.Dispensable, ok
 }
 
 // learnStart records that the group has removed the log before a snapshot point, and reports whether that is news.

@@ -51,6 +51,6 @@ run "$restores histories with restores" ./test/sim -timeout "$((20 + restores / 
 run "$grpc histories with gRPC" ./test/sim -timeout "$((20 + grpc / 5))m" -run 'TestGRPCHistories' -grpc "$grpc" -seed "$seed" -keep "$keep"
 run "$successions histories of the catalog" ./test/catalog -timeout "$((20 + successions / 30))m" -run 'TestHistories' -histories "$successions" -seed "$seed"
 run "$tier histories with a tier" ./test/tier -timeout "$((20 + tier / 2))m" -run 'TestHistories' -histories "$tier" -seed "$seed"
-run "$successions histories with full disks" ./test/fulldisk -timeout "$((20 + successions / 5))m" -run 'TestHistories' -histories "$successions" -seed "$seed"
+run "$successions histories with full disks" ./test/fulldisk -timeout "$((20 + successions / 3))m" -run 'TestHistories|TestSendsGoOn' -histories "$successions" -seed "$seed"
 [ "$race" -gt 0 ] || exit 0
 CGO_ENABLED=1 run "$race histories with the race detector" -race ./test/sim -v -timeout "$((20 + race))m" -run 'TestHistories' -histories "$race" -seed "$((seed + histories))" -keep "$keep"

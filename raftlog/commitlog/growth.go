@@ -15,13 +15,19 @@ const defaultSegmentBytesMin = 16 << 20
 // lastSegmentBytes is the size of a segment on a disk that has almost no space left.
 const lastSegmentBytes = 16 << 10
 
+// A log has at least segmentsPerLog segments, unless the disk has room for segmentsPerFreeSpace more.
+const (
+	segmentsPerLog       = 16
+	segmentsPerFreeSpace = 64
+)
+
 // smallestSegment returns the size of the first segments of a log.
 func (o *Options) smallestSegment() int64 {
 	return min(cmp.Or(o.segmentBytesMin, vfs.InitialFileBytes(o.FS), defaultSegmentBytesMin), o.SegmentBytes)
 }
 
-// segmentSize returns the size of a new segment for a log that retains logBytes, on a disk with freeBytes (invariant
-// 9).
+// segmentSize returns the size of a new segment that may take logBytes of its log (see segmentShare), on a disk with
+// freeBytes (invariant 9).
 //
 // A log of at least SegmentBytes gets segments of that size while they leave the reserve.
 // Otherwise it gets the smallest size, doubled as often as the result exceeds neither the log nor
@@ -39,6 +45,12 @@ func (o *Options) segmentSize(logBytes, freeBytes int64) int64 {
 	return size
 }
 
+// segmentShare returns the part of a log of logBytes that one segment may take. Space is freed and preallocated in
+// whole segments, so those of all logs on a disk must be a small part of it.
+func segmentShare(logBytes, freeBytes int64) int64 {
+	return min(logBytes, logBytes/segmentsPerLog+freeBytes/segmentsPerFreeSpace)
+}
+
 // freeBytes returns the free space of the disk. If that is unknown it sets no bound, and the preallocation decides.
 func (o *Options) freeBytes() int64 {
 	_, free, err := o.FS.Usage(o.Dir)
@@ -53,7 +65,8 @@ func (o *Options) freeBytes() int64 {
 // have no space for a spare. It takes space from the reserve only to reach the smallest size.
 func (o *Options) resumedSegmentSize(logBytes, usedBytes, fileBytes int64) int64 {
 	kept := min(fileBytes, usedBytes+o.smallestSegment())
-	return min(max(o.segmentSize(logBytes, o.freeBytes()), kept), o.SegmentBytes)
+	free := o.freeBytes()
+	return min(max(o.segmentSize(segmentShare(logBytes, free), free), kept), o.SegmentBytes)
 }
 
 // retainedBytes returns the size of the log from its first retained record on.
@@ -68,7 +81,7 @@ func (l *Log) retainedBytes() int64 {
 // so that the last bytes of the disk can be used.
 func (l *Log) nextSegmentSize(heldBytes int64) int64 {
 	free := min(l.opts.freeBytes(), math.MaxInt64-heldBytes) + heldBytes
-	size := l.opts.segmentSize(l.retainedBytes(), free-l.space.promised.Load())
+	size := l.opts.segmentSize(segmentShare(l.retainedBytes(), free), free-l.space.promised.Load())
 	if size > heldBytes && size > free-l.opts.ReserveBytes {
 		return min(size, max(free/4, heldBytes, lastSegmentBytes))
 	}

@@ -82,7 +82,7 @@ func (l *Log) FreeBytes() (int64, error) {
 // ReserveBytes returns Options.ReserveBytes, or its default.
 func (l *Log) ReserveBytes() int64 { return l.opts.ReserveBytes }
 
-// SetPromised says how much of the free space other logs on the disk rely on. It counts like the reserve.
+// SetPromised says how much of the free space the logs on the disk have set aside. It counts like the reserve.
 func (l *Log) SetPromised(size int64) { l.space.promised.Store(size) }
 
 // Extent returns where the oldest segment begins, where the log ends, and how much is preallocated after that. It does no
@@ -110,4 +110,14 @@ func (l *Log) SegmentStart(index offset.Index) offset.Physical {
 	}
 	after := sort.Search(len(l.segments), func(i int) bool { return l.segments[i].first.index > index })
 	return l.segments[max(after-1, 0)].first.position
+}
+
+// LargestSegment returns the size of the largest segment, once the active one is full. It does no I/O.
+func (l *Log) LargestSegment() (size int64) {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	for _, s := range l.segments {
+		size = max(size, s.size, s.limit)
+	}
+	return size
 }

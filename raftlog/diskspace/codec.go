@@ -19,11 +19,12 @@ type Note struct {
 	First       offset.Physical // of that snapshot point
 	SetAside    int64           // see Report.Room
 	Dispensable bool            // the group commits without this follower
+	Copies      int64           // the part of SetAside without which the disk counts as full; see Needs
 }
 
 // Encode returns the bytes of n.
 func (n Note) Encode() []byte {
-	return appendFields(nil, int64(n.Retained), int64(n.First), n.SetAside, number(n.Dispensable))
+	return appendFields(nil, int64(n.Retained), int64(n.First), n.SetAside, number(n.Dispensable), n.Copies)
 }
 
 // DecodeNote is the inverse of Note.Encode. ok is false if b is too short.
@@ -32,7 +33,7 @@ func DecodeNote(b []byte) (n Note, ok bool) {
 	if len(f) < 4 {
 		return Note{}, false
 	}
-	return Note{Retained: offset.Index(f[0]), First: offset.Physical(f[1]), SetAside: f[2], Dispensable: f[3] != 0}, true
+	return Note{Retained: offset.Index(f[0]), First: offset.Physical(f[1]), SetAside: f[2], Dispensable: f[3] != 0, Copies: optional(f, 4)}, true
 }
 
 // Encode returns the bytes of r.
@@ -40,7 +41,7 @@ func (r Report) Encode() []byte {
 	others := r.OtherLogs[:min(len(r.OtherLogs), otherLogsMax)]
 	b := appendFields(nil, int64(r.Oldest), int64(r.First), int64(r.End), r.Preallocated, r.Free, r.Freeing, r.Promised, r.Reserve,
 		number(r.Full), r.SinceFull, int64(len(others)))
-	return appendFields(b, others...)
+	return appendFields(appendFields(b, others...), r.LargestSegment)
 }
 
 // DecodeReport is the inverse of Report.Encode. ok is false if b is too short.
@@ -53,7 +54,7 @@ func DecodeReport(b []byte) (r Report, ok bool) {
 	return Report{
 		Oldest: offset.Physical(f[0]), First: offset.Physical(f[1]), End: offset.Physical(f[2]),
 		Preallocated: f[3], Free: f[4], Freeing: f[5], Promised: f[6], Reserve: f[7], Full: f[8] != 0, SinceFull: f[9],
-		OtherLogs: f[fixed : fixed+f[fixed-1]],
+		OtherLogs: f[fixed : fixed+f[fixed-1]], LargestSegment: optional(f, fixed+int(f[fixed-1])),
 	}, true
 }
 
@@ -71,6 +72,14 @@ func fields(b []byte) []int64 {
 		values[i] = int64(binary.BigEndian.Uint64(b[8*i:]))
 	}
 	return values
+}
+
+// optional returns a field that earlier releases do not send, or 0.
+func optional(f []int64, i int) int64 {
+	if i < len(f) {
+		return f[i]
+	}
+	return 0
 }
 
 func number(b bool) int64 {

@@ -101,7 +101,7 @@ func TestRemovedLogCountsUntilItIsFree(t *testing.T) {
 }
 
 func TestCodec(t *testing.T) {
-	report, note := Report{1, 2, 3, 4, 5, 6, 7, 8, true, 9, []int64{11, 10}}, Note{1, 2, 3, true}
+	report, note := Report{1, 2, 3, 4, 5, 6, 7, 8, true, 9, []int64{11, 10}, 12}, Note{1, 2, 3, true, 4}
 	laterField := make([]byte, 8)
 	if got, _ := DecodeReport(append(report.Encode(), laterField...)); !reflect.DeepEqual(got, report) {
 		t.Errorf("%+v", got)
@@ -109,7 +109,14 @@ func TestCodec(t *testing.T) {
 	if got, _ := DecodeNote(append(note.Encode(), laterField...)); got != note {
 		t.Errorf("%+v", got)
 	}
-	for n := range report.Encode() {
+	released := report.Encode()[:13*8] // as 0.9 sends it
+	if got, ok := DecodeReport(released); !ok || got.LargestSegment != 0 {
+		t.Errorf("%+v, %v", got, ok)
+	}
+	if got, _ := DecodeNote(note.Encode()[:4*8]); got != (Note{1, 2, 3, true, 0}) {
+		t.Errorf("%+v", got)
+	}
+	for n := range released {
 		if _, ok := DecodeReport(report.Encode()[:n]); ok {
 			t.Errorf("%d bytes pass for a report", n)
 		}

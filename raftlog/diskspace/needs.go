@@ -19,7 +19,7 @@ func (n Needs) Left(r Report) int64 {
 }
 
 // Room returns how many bytes entries of priority p may take on the disk of r, once n is set aside. Copies alone set no
-// limit for sends, because the broker checks those.
+// limit for sends, because a disk without room for them reports that it is full.
 func (n Needs) Room(r Report, p Priority) int64 {
 	if p != Ordinary || n.Total() == n.Copies {
 		return r.Room(p, 0)

@@ -25,6 +25,7 @@ type Group struct {
 type Absentee struct {
 	Since time.Time
 	Last  *Voter // nil if it has not reported to this leader
+	ID    string
 }
 
 // Expecting returns the group as it will be if the voters return that have been absent for less than patience. One

@@ -47,6 +47,8 @@ type Report struct {
 	SinceFull int64 // log appended since then
 
 	OtherLogs []int64 // the sizes of the other logs on the disk, largest first
+
+	LargestSegment int64 // 0 if the member does not report it
 }
 
 // Logs returns the number of logs on the disk.

@@ -39,7 +39,7 @@ var compactionMutants = []mutant{
 	},
 	{
 		name: "burst-takes-room-of-copies", what: "a burst of sends takes the room for the copies of survivors whose size has not been counted",
-		file: "broker/internal/retention/front.go", is: "uncounted = max(uncounted, int64(s.end-oldest)-s.freedBytes)", becomes: "uncounted = 0",
+		file: "broker/internal/retention/front.go", is: "hasRoomForAll && !diskFull", becomes: "hasRoomForAll || true",
 		pkg: "test/tier", test: "TestBurstLeavesRoomForTheCopiesOfSurvivors",
 	},
 	{
@@ -90,7 +90,7 @@ var compactionMutants = []mutant{
 	},
 	{
 		name: "survivors-copied-for-ever", what: "survivors beyond the size limit are copied again and again",
-		file: "broker/internal/retention/compaction.go", is: "return kept <= size/2", becomes: "return kept <= size",
+		file: "broker/internal/retention/copies.go", is: "most := int64(v.next-v.first) / copyFactor", becomes: "most := int64(v.next - v.first)",
 		pkg: "test/tier", test: "TestSurvivorsBeyondTheSizeLimitAreNotCopiedForEver",
 	},
 	{

@@ -39,12 +39,12 @@ var waitingMutants = []mutant{
 	},
 	{
 		name: "front-grows-for-free", what: "messages that become part of the front of the log leave no room for their copies",
-		file: "broker/internal/retention/front.go", is: "max(room/2, room-unwritten)", becomes: "room",
+		file: "broker/internal/retention/front.go", is: "- uncounted) / 2", becomes: "- uncounted) * 2",
 		pkg: "test/tier", test: "TestPendingMessagesLeaveADiskThatABurstHasFilled",
 	},
 	{
 		name: "new-leader-unmetered", what: "a new leader stores messages before it has checked the disk",
-		file: "broker/internal/retention/cleaner.go", is: "_, _ = t.view()", becomes: "",
+		file: "broker/internal/retention/cleaner.go", is: "_, _ = t.view() //", becomes: "//",
 		pkg: "test/tier", test: "TestPendingMessagesLeaveADiskThatABurstHasFilled",
 	},
 	{

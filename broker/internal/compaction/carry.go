@@ -12,8 +12,16 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// CarryCost returns the size of the copies that Carry would make. ok is false if more than firstCopiesMax messages
-// would be copied for the first time. It reads the consume queues, but not the log.
+// indexOverhead is the disk space for two entries of the key index.
+const indexOverhead = 40
+
+// CarryGrowth returns how much more disk space messages take after their first copy, with that many snapshots of them.
+func (c *Compactor) CarryGrowth(messages, snapshots int64) int64 {
+	return messages * (copyOverhead + (snapshots+2)*snapshotBytesPerKey) // the pages of state.db may be half empty
+}
+
+// CarryCost returns the disk space for the copies that Carry would make. ok is false if more than firstCopiesMax
+// messages would be copied for the first time. It reads the consume queues, but not the log.
 func (c *Compactor) CarryCost(from map[consumequeue.Key]offset.Queue, end offset.Physical, firstCopiesMax int64) (bytes int64, ok bool, err error) {
 	originals := make(map[consumequeue.Key]offset.Range, len(from))
 	for k, first := range from {
@@ -30,10 +38,10 @@ func (c *Compactor) CarryCost(from map[consumequeue.Key]offset.Queue, end offset
 		if err != nil {
 			return 0, false, err
 		}
-		bytes += size
+		bytes += size + int64(originals[k].Max-originals[k].Min)*indexOverhead
 		for s := range c.State.Carried().Before(k, end) {
 			if s.Ordinal >= first {
-				bytes += int64(s.Size)
+				bytes += int64(s.Size) + indexOverhead
 			}
 		}
 	}

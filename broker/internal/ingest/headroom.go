@@ -6,28 +6,31 @@ import (
 	"sync"
 
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
 
 // Headroom keeps pending messages from filling the disk permanently. A delayed, scheduled or half message holds its
-// part of the log until a copy of it is appended, and so does the last message of a key in a compacted topic. So
-// freeing space first takes space. The front of the log is the part that must be free of pending messages before the
-// oldest segment file can be removed. These rules guarantee progress:
+// part of the log until a copy of it is appended. So does the last message of a key in a compacted topic, and an unread
+// message that must be kept; here they all count as pending. So freeing space first takes space. The front of the log
+// is the part that must be free of pending messages before the oldest segment file can be removed. These rules
+// guarantee progress:
 //
 //  1. New messages are refused while free space is less than the reserve plus the size of the pending messages in the
-//     front. The disk is checked once a second, and in between new messages take no more than was spare at the last
-//     check.
+//     front. Between two checks of the disk, they take no more than was spare at the first.
 //  2. A message behind the front is copied only if that leaves room for copies of all pending messages in the front.
 //  3. Retention moves scheduled messages out of the front while a copy is being refused.
 //
 // So the front can be emptied, its segment is removed, and the next part of the log becomes the front. That front needs
-// no more room than was freed, because of intervalLimiter (see frontEnd in package retention). If something else fills
-// the disk, copies stop short of the last bytes, which retention and elections need for their entries.
+// no more room than was freed (see frontEnd in package retention). If something else fills the disk, copies stop short
+// of the last bytes, which retention and elections need for their entries.
 //
 // Its methods are safe for concurrent use.
 type Headroom struct {
 	space func() commitlog.Space
+	// CheckDue rings when new messages have taken DiskCheck.RecheckBytes.
+	CheckDue wait.Bell
 
 	mu      sync.Mutex
 	check   DiskCheck // the last one, which admit keeps up to date
@@ -52,8 +55,12 @@ type DiskCheck struct {
 	// With FreeKnown and HasPending, new messages may take only SpareBytes until the next check. Copies beyond that are
 	// checked one by one.
 	FreeKnown  bool
-	HasPending bool // the log has pending messages, in the front or later, or a topic is compacted
+	HasPending bool // the log has pending messages, in the front or later, or any new message may become one
 	SpareBytes int64
+	// RecheckBytes, if positive, is how much new messages may take before the disk is to be checked ahead of time.
+	RecheckBytes int64
+	// IntervalBytes is the size at which an interval of the log ends.
+	IntervalBytes int64
 	// PromisedBytes is the space that the other broker groups on the disk have set aside for the fronts of their logs,
 	// plus the space that the consumers of this log's front need.
 	PromisedBytes int64
@@ -61,10 +68,7 @@ type DiskCheck struct {
 
 // refusal says why new messages are refused.
 func (c *DiskCheck) refusal() string {
-	if c.Front.PendingBytes == 0 {
-		return cmp.Or(c.FullRemark, "the free space is needed to deliver delayed, scheduled or half messages, or to compact topics")
-	}
-	return fmt.Sprintf("the free space is needed to deliver %d MiB of delayed, scheduled or half messages, or to compact topics", (c.Front.PendingBytes+1<<20-1)>>20)
+	return cmp.Or(c.FullRemark, "the free space is needed to copy the messages that must be kept out of the oldest log")
 }
 
 // Update records the result of a check. The zero value lifts all limits.
@@ -87,14 +91,19 @@ func (h *Headroom) admit(size int, mayNeedCopy bool) error {
 	}
 	c.SpareBytes -= int64(size)
 	c.HasPending = c.HasPending || mayNeedCopy
+	if c.HasPending && c.RecheckBytes > 0 {
+		if c.RecheckBytes -= int64(size); c.RecheckBytes <= 0 {
+			h.CheckDue.Ring()
+		}
+	}
 	return nil
 }
 
-// IsLow reports whether free space was below the limit of rule 1 at the last Update.
-func (h *Headroom) IsLow() bool {
+// IntervalBytes returns that of the last check, or 0.
+func (h *Headroom) IntervalBytes() int64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.check.Low
+	return h.check.IntervalBytes
 }
 
 // isTight reports whether copies of size bytes must be checked with fits.

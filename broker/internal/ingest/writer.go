@@ -10,6 +10,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/light"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -109,7 +110,7 @@ type Writer struct {
 // NewWriter returns a writer that proposes through p with the timestamps of c. space reports the disk space of the log,
 // and intervalRoom how many bytes may still be appended until a snapshot point is due.
 func NewWriter(p rpc.Proposer, c *clock.Store, space func() commitlog.Space, intervalRoom func() int64) *Writer {
-	w := &Writer{proposer: p, clock: c, interval: intervalLimiter{proposer: p, room: intervalRoom}, Headroom: &Headroom{space: space}}
+	w := &Writer{proposer: p, clock: c, interval: intervalLimiter{proposer: p, room: intervalRoom}, Headroom: &Headroom{space: space, CheckDue: wait.NewBell()}}
 	w.encoder = w.encode // bound once, because each use of a method value allocates
 	return w
 }

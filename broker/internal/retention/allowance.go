@@ -11,11 +11,13 @@ import (
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
 
-// allowance is the free space that sends must leave besides that for copies of the front (front.go), in bytes. Both
-// parts are worst cases, so neither causes the removal of an unread message while there is another way.
+// allowance is the free space that sends must leave besides that for copies of the front (front.go), in bytes. All
+// parts are worst cases, so none causes the removal of an unread message while there is another way.
 type allowance struct {
 	// consuming is for the leases and acknowledgements of the unread messages in the front, if those must be read.
 	consuming int64
+	// carrying is for a pass that carries all unread messages, which loses room as that of compaction does.
+	carrying int64
 	// pass is for a pass of compaction over the log. Copies are larger than their originals, and each new key enlarges
 	// all later snapshots. So the pass loses room in intervals of distinct keys before it reaches log that it can free.
 	pass int64
@@ -29,9 +31,9 @@ type allowance struct {
 // headroomBytes returns the part of the allowance for which old log is removed.
 func (a *allowance) headroomBytes() int64 {
 	if a.passIsFinal {
-		return a.consuming + a.pass
+		return a.consuming + a.carrying + a.pass
 	}
-	return a.consuming
+	return a.consuming + a.carrying
 }
 
 // countAllowance updates t.allowance if that is due. room is the free space above the reserve on the disk, and logs is
@@ -42,10 +44,13 @@ func (t *Cleaner) countAllowance(l Limits, v *LogView, space commitlog.Space, ro
 		return
 	}
 	var err error
-	var consuming, pass int64
+	var consuming, carrying, pass int64
 	frontBytes := int64(min(t.front.End, v.next) - v.first)
 	if l.keepUnread && v.archive == nil && room < l.free+2*frontBytes*logs {
 		consuming, err = t.backlog.BytesToConsume(t.front.End)
+	}
+	if err == nil && l.carries(t.state) && room < l.free+int64(v.next-v.first) {
+		carrying, err = t.carryGrowth(l, v)
 	}
 	if err == nil && t.state.Survivors().InUse() && room < l.free+4*int64(v.next-v.first) {
 		pass, err = a.bytesForPass(t.node, t.compactor, l, v, space)
@@ -55,7 +60,18 @@ func (t *Cleaner) countAllowance(l Limits, v *LogView, space commitlog.Space, ro
 		return
 	}
 	a.consuming = max(min(consuming, frontBytes)-space.ReserveBytes/4/logs, 0) // diskspace.Unblocking has that quarter to itself
-	a.pass = max(pass-t.front.PendingBytes, 0)
+	a.carrying, a.pass = carrying, max(pass-t.front.PendingBytes, 0)
+}
+
+// carryGrowth estimates by how much the use of the disk grows if the unread messages are carried for the first time.
+func (t *Cleaner) carryGrowth(l Limits, v *LogView) (int64, error) {
+	unread, err := t.backlog.Holders()
+	messages := min(unread.Messages, carriedMax) - t.state.Carried().Len()
+	if messages <= 0 {
+		return 0, err
+	}
+	intervals := unread.Bytes / unread.Messages * messages / l.interval(v)
+	return t.compactor.CarryGrowth(messages, intervals/2), nil // the average copy precedes half of their snapshots
 }
 
 // bytesForPass returns the most by which the use of the disk grows while the intervals are compacted and removed in

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/rpc"
@@ -16,18 +17,11 @@ import (
 // With store.when_full = "refuse", unread messages in the oldest interval are carried forward to the end of the log
 // when a disk runs short. The interval then has no unread message, and is removed like any other.
 
-const (
-	// carryFactor is the least ratio of the log that is freed (the oldest interval, or else the whole log) to the copies
-	// that free it. So carrying always gains space, and at most doubles what is written.
-	carryFactor = 2
-	// carriedMax is the most messages that a broker group carries. Each takes 32 bytes of memory on every member.
-	carriedMax = 2_000_000
-)
+// carriedMax is the most messages that a broker group carries. Each takes 32 bytes of memory on every member.
+const carriedMax = 2_000_000
 
 // carrying is what the Cleaner remembers about carrying during one term.
 type carrying struct {
-	cleared    offset.Index // the boundary before which no unread message was left
-	nextCount  time.Time
 	nextExpiry time.Time
 	warned     bool // of an error, since the last success
 }
@@ -37,66 +31,59 @@ func (l Limits) carries(s *state.State) bool {
 	return l.keepUnread && s.Archive() == nil && s.FeatureLevel() >= state.LevelHardening
 }
 
-// carryUnread empties the oldest interval of unread messages if they are few, and a disk is short of space. It begins
-// one interval before the shortage, when there is room for the copies.
+// unreadBefore returns the first ordinal to be carried of each queue that needs the log before end.
+func (t *Cleaner) unreadBefore(l Limits, end offset.Physical) (map[consumequeue.Key]offset.Queue, error) {
+	switch {
+	case l.carries(t.state):
+		return t.backlog.UnreadBefore(end)
+	case t.state.Archive() != nil:
+		return t.carriedBefore(end), nil // see keepCarried
+	}
+	return nil, nil
+}
+
+// unreadBytes returns the disk space for carrying the messages before end. ok is false if they exceed carriedMax.
+func (t *Cleaner) unreadBytes(l Limits, end offset.Physical) (size int64, ok bool, err error) {
+	unread, err := t.unreadBefore(l, end)
+	if err != nil {
+		return 0, false, err
+	}
+	return t.compactor.CarryCost(unread, end, max(carriedMax-t.state.Carried().Len(), 0))
+}
+
+// carryUnread empties the oldest interval of unread messages if a disk is short of space.
 func (t *Cleaner) carryUnread(ctx context.Context, l Limits, v *LogView) {
 	end, ok := v.OldestInterval()
-	if !ok || !l.carries(t.state) || time.Now().Before(t.carrying.nextCount) {
+	if short, _ := l.shortage(v, 0); !ok || short == noShortage || !l.carries(t.state) {
 		return
 	}
-	ahead := *v
-	if t.carrying.cleared != end.Index {
-		ahead.headroomBytes += l.interval(v)
+	if t.hasUnread(v, end.End) && t.worthCopying(l, v) && t.canFreeSegment(l, v) {
+		t.carry(ctx, l, end.End)
 	}
-	if short, _ := l.shortage(&ahead, 0); short == noShortage {
-		return
-	}
-	began := time.Now()
-	unread, size, err := t.planCarry(v, end.End)
-	if unread == nil {
-		t.carrying.nextCount = time.Now().Add(recountPauseFactor * time.Since(began))
-		t.noteCarry(err)
-		return
-	}
-	if len(unread) > 0 {
-		err = t.compactor.Carry(ctx, unread, end.End)
-		t.backlog.ForgetUnread()
-		if t.noteCarry(err); err != nil {
-			return
-		}
-		t.logger.Info("unread messages carried forward", "queues", len(unread), "bytes", size)
-	}
-	t.carrying.cleared = end.Index
 }
 
-// planCarry returns the first unread ordinal of each queue that needs the log before end, and the size of the copies.
-// The map is nil if they are not to be made.
-func (t *Cleaner) planCarry(v *LogView, end offset.Physical) (unread map[consumequeue.Key]offset.Queue, size int64, err error) {
-	if unread, err = t.backlog.UnreadBefore(end); err != nil || len(unread) == 0 {
-		return unread, 0, err
+// canFreeSegment reports whether there is room for the copies that free the oldest segment. That room was set aside,
+// but other files may have taken it. Copies that free nothing would then take the reserve from the consumers.
+func (t *Cleaner) canFreeSegment(l Limits, v *LogView) bool {
+	end := v.next
+	if i := slices.IndexFunc(v.Boundaries, func(b state.Boundary) bool { return b.Position >= v.segmentEnd }); i >= 0 {
+		end = v.Boundaries[i].End
 	}
-	size, ok, err := t.compactor.CarryCost(unread, end, carriedMax-t.state.Carried().Len())
-	// The reserve is for consumers, unless the copies empty the whole front, whose removal is certain to free space.
-	if d := v.disks[0]; ok && size > d.free-d.reserve-v.headroomBytes {
-		ok, err = t.carryFits(max(end, t.front.End), d.reserve/8)
-	}
-	if ok && size*carryFactor > int64(end-v.first) {
-		ok, err = t.carryFits(math.MaxInt64, int64(v.next-v.first)/carryFactor)
-	}
-	if !ok {
-		return nil, 0, err
-	}
-	return unread, size, nil
+	size, _, err := t.bytesToCopy(l, v, end)
+	return err == nil && t.headroom.Allows(t.front.Begin, int(size))
 }
 
-// carryFits reports whether the copies of all unread messages before end would take at most room bytes.
-func (t *Cleaner) carryFits(end offset.Physical, room int64) (bool, error) {
-	unread, err := t.backlog.UnreadBefore(end)
-	if err != nil {
-		return false, err
+// carry copies the unread messages before end, and reports whether that has succeeded.
+func (t *Cleaner) carry(ctx context.Context, l Limits, end offset.Physical) bool {
+	unread, err := t.unreadBefore(l, end)
+	if err == nil {
+		t.copied, err = true, t.compactor.Carry(ctx, unread, end)
 	}
-	size, ok, err := t.compactor.CarryCost(unread, end, carriedMax-t.state.Carried().Len())
-	return ok && size <= room, err
+	t.backlog.ForgetUnread()
+	if t.noteCarry(err); err == nil && len(unread) > 0 {
+		t.logger.Info("unread messages carried forward", "queues", len(unread))
+	}
+	return err == nil
 }
 
 // noteCarry logs the first of a series of failures.
@@ -117,16 +104,7 @@ func (t *Cleaner) keepCarried(ctx context.Context, l Limits, v *LogView, due boo
 	if !due || v.archive == nil || !t.state.Carried().Needs(end.End) {
 		return due
 	}
-	if !l.isTooOld(*v) {
-		size, _, err := t.compactor.CarryCost(t.carriedBefore(math.MaxInt64), math.MaxInt64, 0)
-		if err != nil || v.isMostly(size) {
-			t.noteCarry(err)
-			return false
-		}
-	}
-	err := t.compactor.Carry(ctx, t.carriedBefore(end.End), end.End)
-	t.noteCarry(err)
-	return err == nil
+	return (l.isTooOld(*v) || t.worthCopying(l, v)) && t.carry(ctx, l, end.End)
 }
 
 // carriedBefore returns the first retained ordinal of each queue that has a carried message before end.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"iter"
 	"maps"
-	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -59,10 +58,12 @@ type Cleaner struct {
 	warnedSurvivors bool                   // it was logged that compacted topics fill the disk
 	took            map[raftlog.ServerID]taken
 
-	front       ingest.LogFront // the result of the last measurement
-	nextRecount time.Time       // the earliest time at which the front may be counted again
-	allowance   allowance
-	carrying    carrying
+	front         ingest.LogFront // the result of the last measurement
+	count         frontCount
+	copied        bool      // messages were copied since then
+	nextJudgement time.Time // until then, copying counts as not worthwhile
+	allowance     allowance
+	carrying      carrying
 
 	holder   atomic.Pointer[Holder]
 	holderAt time.Time // when holder was determined
@@ -108,7 +109,7 @@ type taken struct {
 // Prepare begins a term as leader. It measures the front of the log, and must return before the leader stores messages: those that have waited for a leader
 // would otherwise take the room that ingest.Headroom is to keep.
 func (t *Cleaner) Prepare() {
-	t.took, t.boundaryTimes, t.nextRecount = map[raftlog.ServerID]taken{}, map[offset.Index]int64{}, time.Time{}
+	t.took, t.boundaryTimes, t.count = map[raftlog.ServerID]taken{}, map[offset.Index]int64{}, frontCount{}
 	t.shortSince, t.holderAt, t.carrying = time.Time{}, time.Time{}, carrying{}
 	t.allowance = allowance{snapshotBytes: map[offset.Index]int64{}}
 	_, _ = t.view() // the first round of Run logs an error
@@ -131,16 +132,18 @@ func (t *Cleaner) Run(ctx context.Context) {
 			return
 		case <-t.expirer.roundsDone: // at once, before consumers and the sweep of light queues pass over what is gone
 			t.losses.report(t.expirer.expired.Swap(false))
+			continue
 		case <-tick.C:
-			removed := false
-			if time.Since(lastTick) < voterSilence {
-				removed = t.decide(ctx) > 0
-			} else {
-				clear(t.took)
-			}
-			t.losses.report(t.expirer.expired.Swap(false) || removed)
-			lastTick = time.Now()
+		case <-t.headroom.CheckDue:
 		}
+		removed := false
+		if time.Since(lastTick) < voterSilence {
+			removed = t.decide(ctx) > 0
+		} else {
+			clear(t.took)
+		}
+		t.losses.report(t.expirer.expired.Swap(false) || removed)
+		lastTick = time.Now()
 	}
 }
 
@@ -171,7 +174,15 @@ func (t *Cleaner) decide(ctx context.Context) (removed int64) {
 			v.disks[i].free += size
 		}
 		removed, v.first = removed+size, end.Position
-		v.oldest = t.oldestAge(&v)
+		if v.oldest = t.oldestAge(&v); t.copied {
+			break
+		}
+	}
+	if t.copied { // the room that is set aside has changed
+		t.copied, t.count.took = false, 0
+		if _, _ = t.view(); removed > 0 {
+			t.headroom.CheckDue.Ring()
+		}
 	}
 	if removed == 0 {
 		t.compactAhead(ctx, limits, &v)
@@ -182,9 +193,13 @@ func (t *Cleaner) decide(ctx context.Context) (removed int64) {
 
 // removeOldest removes the oldest interval of v if that is due and nothing needs it, and reports whether it has.
 func (t *Cleaner) removeOldest(ctx context.Context, limits Limits, v LogView) bool {
+	if t.moveScheduled(ctx, limits, v); t.copied && v.archive == nil {
+		if waiting, err := oldestHeld(t.holds); err == nil {
+			v.waiting = waiting
+		}
+	}
 	from, ok := limits.retainFrom(v)
 	if !t.holds.PermitRemoval(ctx, limits, v, t.compact(ctx, limits, v, t.keepCarried(ctx, limits, &v, ok))) {
-		t.moveScheduled(ctx, limits, v)
 		return false
 	}
 	results, err := rpc.ProposeAndWait(ctx, t.proposer.ProposeReserved, state.AppendRetain(nil, from), 1)
@@ -198,20 +213,16 @@ func (t *Cleaner) removeOldest(ctx context.Context, limits Limits, v LogView) bo
 	return true
 }
 
-// moveScheduled moves the scheduled messages in the oldest interval to the end of the log if only holds prevent its removal. A later round then removes
-// the interval.
+// moveScheduled moves the scheduled messages in the oldest interval to the end of the log if only holds prevent its removal.
 func (t *Cleaner) moveScheduled(ctx context.Context, limits Limits, v LogView) {
-	waiting := v.waiting
-	v.waiting = 0
-	if _, due := limits.retainFrom(v); !due || waiting == 0 {
+	end, _ := v.OldestInterval()
+	if due, _ := limits.IgnoringHolds(v); !due || v.waiting == 0 || v.waiting >= end.End {
 		return
 	}
-	if !limits.isTooOld(v) && !v.copyRefused {
-		if size, err := t.movableBytes(math.MaxInt64); err != nil || v.isMostly(size+t.state.Survivors().Bytes()) {
-			return
-		}
+	if !limits.isTooOld(v) && !v.copyRefused && !t.worthCopying(limits, &v) {
+		return
 	}
-	end, _ := v.OldestInterval()
+	t.copied = true
 	if err := t.move(ctx, end.End); err != nil && !rpc.IsTransient(err) {
 		t.logger.Warn("scheduled messages not moved out of the old log", "error", err)
 	}
@@ -251,6 +262,13 @@ func withRoom(members []raftlog.Member, g diskspace.Group) []raftlog.Member {
 	})
 }
 
+// presentVoters returns the members that vote and answer.
+func presentVoters(members []raftlog.Member, g diskspace.Group) []raftlog.Member {
+	return slices.DeleteFunc(members, func(m raftlog.Member) bool {
+		return !m.Voter || slices.ContainsFunc(g.Absent, func(a diskspace.Absentee) bool { return a.ID == string(m.ID) })
+	})
+}
+
 func (t *Cleaner) view() (LogView, error) {
 	disks, disksKnown := t.node.Disks()
 	s := t.node.Status()
@@ -281,10 +299,13 @@ func (t *Cleaner) view() (LogView, error) {
 		v.disks = disksOf(disks)
 	}
 	if err == nil {
-		v.headroomBytes, err = t.measureFront(t.limits(), &v, disks, s.SendsRefused)
+		err = t.measureFront(t.limits(), &v, disks, s.SendsRefused)
 	}
-	if short, _ := t.limits().shortage(&v, 0); short != noShortage || v.sendsRefused { // a copy can start again
-		s.Members = slices.DeleteFunc(s.Members, func(m raftlog.Member) bool { return !m.Voter })
+	switch short, _ := t.limits().shortage(&v, 0); { // a member that loses its place starts again from a snapshot
+	case v.isNearlyFull():
+		v.needed = s.AppliedIndex
+	case short != noShortage:
+		s.Members = presentVoters(s.Members, disks)
 		v.needed = neededIndex(s, time.Now())
 	}
 	v.oldest = t.oldestAge(&v)

@@ -3,7 +3,6 @@ package retention
 import (
 	"context"
 	"errors"
-	"math"
 
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
@@ -29,23 +28,8 @@ type Compactor interface {
 	Carry(ctx context.Context, from map[consumequeue.Key]offset.Queue, end offset.Physical) error
 	// CarryCost returns the size of those copies. ok is false if more than firstCopiesMax messages have none so far.
 	CarryCost(from map[consumequeue.Key]offset.Queue, end offset.Physical, firstCopiesMax int64) (bytes int64, ok bool, err error)
-}
-
-// worthCopying reports whether the oldest interval, which is due, should be emptied although kept bytes of the log must
-// be copied again and again.
-//
-// Age always justifies that, because it asks for one copy of each message per retention time. The size limit justifies
-// it while at least half of the log can be freed, and a full disk while an eighth can. A pass over the log frees all of
-// that, so without new messages the copying ends.
-func (l Limits) worthCopying(v LogView, kept int64) bool {
-	if _, tooOld := (Limits{age: l.age, at: l.at}).retainFrom(v); tooOld {
-		return true
-	}
-	size := int64(v.next - v.first)
-	if _, diskShort := l.IgnoringHolds(v); diskShort {
-		return kept <= size/8*7
-	}
-	return kept <= size/2
+	// CarryGrowth returns how much more disk space messages take after their first copy, with that many snapshots of them.
+	CarryGrowth(messages, snapshots int64) int64
 }
 
 // compact copies what compacted topics need of the oldest interval, if that is due. It reports whether it is due and
@@ -68,16 +52,13 @@ func (t *Cleaner) compact(ctx context.Context, limits Limits, v LogView, due boo
 		return due
 	}
 	kept := survivors.Bytes()
-	if v.archive == nil {
-		scheduled, _ := t.movableBytes(math.MaxInt64) // 0 after an error, which moveScheduled meets too
-		kept += scheduled
-	}
-	if due && !limits.worthCopying(v, kept) {
+	if due && !limits.isTooOld(v) && !t.worthCopying(limits, &v) {
 		if _, diskShort := limits.IgnoringHolds(v); diskShort {
 			t.warnOfSurvivors(&v, kept)
 		}
 		return false
 	}
+	t.copied = true
 	switch err := t.compactor.CompactLog(ctx, end.End); {
 	case err == nil:
 		t.warnedSurvivors = false

@@ -83,6 +83,7 @@ type LogView struct {
 	oldest        time.Duration    // age of the boundary that ends the oldest interval
 	newest        time.Duration    // age of the newest boundary
 	first, next   offset.Physical  // bounds of the log that the broker group retains
+	segmentEnd    offset.Physical  // the oldest segment of each voter ends here or earlier
 	since         int64            // bytes after the newest boundary
 	needed        offset.Index     // the lowest index that a healthy voter still needs
 	waiting       offset.Physical  // of the oldest message that a Hold needs; 0 if there is none
@@ -159,9 +160,10 @@ func (l Limits) retainFrom(v LogView) (from offset.Index, ok bool) {
 // isTooOld reports whether the oldest interval is due because of its age.
 func (l Limits) isTooOld(v LogView) bool { return l.age > 0 && l.open(v.now) && v.oldest > l.age }
 
-// isMostly reports whether messages of that size take most of the log. Moving them to its end would then free little
-// space, and the next rounds would rewrite them again and again.
-func (v *LogView) isMostly(bytes int64) bool { return bytes > int64(v.next-v.first)/4*3 }
+// isNearlyFull reports whether sends are refused, or have less room left than the size of the reserve.
+func (v *LogView) isNearlyFull() bool {
+	return v.sendsRefused || (len(v.disks) > 0 && v.disks[0].free-v.headroomBytes < 2*v.disks[0].reserve)
+}
 
 // open reports whether what is too old may go now: within the hour after one of the times of day, or always if there
 // are none.

@@ -64,6 +64,9 @@ func (f *Forecaster) Outlook(total, free int64) Outlook {
 		o.Room, o.Deletes = 0, false
 	case o.Deletes && f.State.Retained() > 0 && own.Needed > step && o.Room < 2*step:
 		o.Room = 0 // each deletion of unread messages makes this much room, so the disk would never appear full
+	case l.carries(f.State): // a backlog needs room for copying the front of each log, see frontEnd
+		segment := min(f.Node.Space().SegmentBytes, total/intervalsPerDisk/2/int64(1+len(others)))
+		o.Room = max(o.Room-min((step+segment)*int64(1+len(others)), (o.Room+own.Needed)/2), min(o.Room, 1))
 	}
 	return o
 }
@@ -114,7 +117,7 @@ func (f *Forecaster) judgeUnread(unread backlog.Holders) (s search) {
 	u := slices.MinFunc(unread.All, func(a, b backlog.Holder) int { return cmp.Compare(a.Position, b.Position) })
 	s.neededFrom = u.Position
 	canCarry := limitsOf(f.Settings).carries(f.State) && unread.Messages <= carriedMax && f.Node.Status().DiskFull == ""
-	if from := f.State.LogEnd() - offset.Physical(carryFactor*unread.Bytes); canCarry && from > s.neededFrom {
+	if from := f.State.LogEnd() - offset.Physical(copyFactor*unread.Bytes); canCarry && from > s.neededFrom {
 		s.neededFrom, s.carried, u = from, true, unread.All[0]
 	}
 	all := f.State.Boundaries()

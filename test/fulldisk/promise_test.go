@@ -1,0 +1,212 @@
+package fulldisk
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/remoting/message"
+	"github.com/raftmq/raftmq/remoting/protocol"
+	"github.com/raftmq/raftmq/test/simcluster"
+)
+
+const (
+	reminders = "reminders" // receives the scheduled messages
+	// reminderDelay outlasts several passes over the log.
+	reminderDelay = 5 * time.Minute
+	// pauseMax is how long sends may be refused while a fail-over or a pass over the log is under way.
+	pauseMax = 45 * time.Second
+	// storedOverhead is what a kept message takes besides its body, at most.
+	storedOverhead = 400
+)
+
+// keptKind is a kind of message that a full disk must not lose.
+type keptKind struct {
+	name       string
+	sentTo     string
+	readFrom   string
+	properties func(number int) string
+	reconsumed int32
+}
+
+var keptKinds = []keptKind{
+	{name: "unread", sentTo: quiet, readFrom: quiet},
+	{name: "dead letters", sentTo: message.RetryTopic(consumers), readFrom: message.DLQTopic(consumers), reconsumed: 17},
+	{name: "compacted", sentTo: table, readFrom: table, properties: func(number int) string {
+		return message.SetProperty("", message.PropertyKeys, fmt.Sprint(number))
+	}},
+	{name: "scheduled", sentTo: reminders, readFrom: reminders, properties: func(int) string {
+		return message.SetProperty("", "TIMER_DELAY_MS", fmt.Sprint(reminderDelay.Milliseconds()))
+	}},
+}
+
+// promise is a history in which the messages that must be kept take up to a third of the disks.
+type promise struct {
+	*cluster
+	rng     *rand.Rand
+	kept    map[client.Queue][]int // the numbers of the acknowledged messages
+	numbers int
+	down    *simcluster.Node
+
+	longestPause time.Duration
+}
+
+// With "refuse", sends go on while the messages that must be kept take less than a third of the disk above its
+// reserve, and resume once that is true again. None of those messages is lost.
+func TestSendsGoOnWhileKeptMessagesTakeAThirdOfTheDisk(t *testing.T) {
+	for seed := *firstSeed; seed < *firstSeed+*histories; seed++ {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			rng := rand.New(rand.NewPCG(seed, 3))
+			groups, nodes := 1+rng.IntN(4), 1+2*int(seed%2)
+			diskMiB := int64(groups)*6 + 4 + rng.Int64N(12)
+			t.Logf("%d broker groups on %d disks of %d MiB", groups, nodes, diskMiB)
+			simulate(t, simcluster.Options{Layout: simcluster.Shared(groups, nodes), Seed: seed}, func(c *cluster) {
+				c.start([]int64{diskMiB, diskMiB, diskMiB}[:nodes]...)
+				p := &promise{cluster: c, rng: rng, kept: map[client.Queue][]int{}}
+				p.run(int(diskMiB*mib - reserve))
+			})
+		})
+	}
+}
+
+func (p *promise) run(capacity int) {
+	for name, attributes := range map[string]string{quiet: "", reminders: "", table: "+cleanup.policy=COMPACTION"} {
+		p.Must(p.Client.Admin().CreateTopic(p.Ctx, simcluster.Name, client.TopicSpec{Name: name, ReadQueues: 1, Attributes: attributes}))
+	}
+	phases := 1 + p.rng.IntN(4)
+	for range phases {
+		p.keep(capacity / 3 / phases)
+		p.maybeCrash()
+		p.traffic(p.rng.IntN(2) * p.rng.IntN(capacity/2))
+	}
+	allDue := time.Now().Add(reminderDelay)
+
+	p.T.Log("a backlog fills the disks, and is consumed")
+	p.sendPause = time.Duration(p.rng.IntN(2)) * 50 * time.Millisecond
+	p.fill(0)
+	p.maybeCrash()
+	for _, g := range p.Groups {
+		p.commit(g)
+	}
+	before := p.longestPause
+	p.traffic(capacity / 2)
+	resumed := p.longestPause
+	p.longestPause = before
+	p.maybeCrash()
+	p.traffic(capacity)
+
+	p.Groups[0].Boot()
+	p.awaitRecovery()
+	for q := range p.kept {
+		if q.Topic == reminders {
+			p.Pass(max(time.Until(allDue), 0))
+		}
+		p.Retry(func() error { return p.checkKept(q) })
+	}
+	p.T.Logf("%d messages were kept; sends resumed within %v, and otherwise paused for at most %v", p.numbers, resumed, p.longestPause)
+}
+
+// keep sends size bytes of one kind, to one broker group or to all, in a burst or mixed with other traffic.
+func (p *promise) keep(size int) {
+	kind, groups := keptKinds[p.rng.IntN(len(keptKinds))], p.Groups
+	if p.rng.IntN(2) == 0 {
+		groups = groups[p.rng.IntN(len(groups)):][:1]
+	}
+	body, dilution := make([]byte, 2<<10<<p.rng.IntN(5)), []int{0, 0, 1, 4}[p.rng.IntN(4)]
+	p.T.Logf("%s: %d KiB in bodies of %d bytes to %d broker groups, among %d times as much traffic", kind.name, size>>10, len(body), len(groups), dilution)
+	other := 0
+	for i := range size / (len(body) + storedOverhead) {
+		g := groups[i%len(groups)]
+		p.numbers++
+		binary.BigEndian.PutUint32(body, uint32(p.numbers))
+		h := protocol.SendMessageHeader{ProducerGroup: "shop", Topic: kind.sentTo, ReconsumeTimes: kind.reconsumed, MaxReconsumeTimes: 16}
+		if kind.properties != nil {
+			h.Properties = kind.properties(p.numbers)
+		}
+		p.insist(g, func() error {
+			_, err := p.Client.Invoke(p.Ctx, g.Leader().Address, protocol.CodeSendMessage, &h, body)
+			return err
+		})
+		q := client.Queue{Topic: kind.readFrom, Broker: g.Name}
+		p.kept[q] = append(p.kept[q], p.numbers)
+		other += dilution * len(body)
+		p.traffic(other)
+		other %= bodyBytes
+	}
+}
+
+// traffic sends size bytes that are consumed at once, at one interval a second.
+func (p *promise) traffic(size int) {
+	for range size / bodyBytes {
+		g := p.Groups[p.rng.IntN(len(p.Groups))]
+		p.insist(g, func() error { return p.send(g, 0) })
+		p.commit(g)
+		p.Pass(time.Second * bodyBytes / interval)
+	}
+}
+
+func (p *promise) commit(g *simcluster.Group) {
+	if acked := p.acked[g]; len(acked) > 0 {
+		p.insist(g, func() error { return p.Client.CommitOffset(p.Ctx, consumers, queueOf(g), acked[len(acked)-1]+1) })
+	}
+}
+
+// insist fails the test unless a request succeeds within pauseMax.
+func (p *promise) insist(g *simcluster.Group, request func() error) {
+	p.T.Helper()
+	began := time.Now()
+	for err := request(); err != nil; err = request() {
+		if time.Since(began) > pauseMax {
+			s := g.Leader().Broker().Status().Raft
+			p.T.Fatalf("%s, with the log from %d to %d and %d bytes free: %v", g.Name, s.FirstPosition, s.NextPosition, g.Leader().Node.FreeBytes(), err)
+		}
+		if p.Pass(250 * time.Millisecond); isDiskFull(err) {
+			p.longestPause = max(p.longestPause, time.Since(began))
+		}
+	}
+}
+
+// maybeCrash may crash the node of a leader. One of three nodes stays down until the next crash.
+func (p *promise) maybeCrash() {
+	if p.rng.IntN(2) == 0 {
+		return
+	}
+	if p.down != nil {
+		p.down.Boot()
+		p.Pass(20 * time.Second)
+	}
+	n := p.Groups[p.rng.IntN(len(p.Groups))].Leader().Node
+	p.T.Logf("%s crashes", n.Name)
+	if n.Crash(); len(p.Nodes) == 1 {
+		n.Boot()
+	} else {
+		p.down = n
+	}
+}
+
+// checkKept returns an error unless the leader has all acknowledged messages of a queue.
+func (p *promise) checkKept(q client.Queue) error {
+	puller, found := p.Client.NewPullConsumer(message.ToolsConsumerGroup), map[int]bool{}
+	for next, more := offset.Queue(0), true; more; {
+		request := client.NewPullRequest(q, next)
+		request.LeaderOnly = true
+		result, err := puller.Pull(p.Ctx, request)
+		if err != nil {
+			return err
+		}
+		for _, m := range result.Messages {
+			found[int(binary.BigEndian.Uint32(m.Body))] = true
+		}
+		next, more = result.Next, result.Next > next && result.Next < result.Bounds.Max
+	}
+	for _, number := range p.kept[q] {
+		if !found[number] {
+			return fmt.Errorf("%v lacks message %d, and has %d of %d", q, number, len(found), len(p.kept[q]))
+		}
+	}
+	return nil
+}
