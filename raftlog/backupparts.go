@@ -32,10 +32,14 @@ const (
 )
 
 // CopySnapshot writes the snapshot at index in the form that [Restorer.Snapshot] reads. What was written is useless
-// after an error.
+// after an error. If the snapshot is missing or damaged, the member copies or rebuilds it for a later call.
 func (n *Node) CopySnapshot(w io.Writer, index offset.Index) error {
 	image, err := n.store.images.open(index)
 	if err != nil {
+		if n.opts.Space.Checkpointed(index) == index { // else the Applier has yet to write it
+			n.store.images.requested.Store(uint64(index))
+			n.store.images.suspected()
+		}
 		return err
 	}
 	defer image.Close()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"slices"
 	"time"
 
@@ -36,6 +37,8 @@ type imageRepair struct {
 
 	rebuilder *snapshotRebuilder // nil: snapshots are only copied
 	waiver    *snapshotWaiver
+
+	fetchBytes map[offset.Index]int64 // the sizes of the missing snapshots that other members have offered
 }
 
 // run reads the images at the start, with every pass of the scrub, and as soon as one turns out damaged, and replaces what is damaged by
@@ -75,6 +78,7 @@ func (r *imageRepair) run(ctx context.Context) {
 				r.logger.Error("snapshot is damaged and no other member provided a copy; new members cannot start from it", "index", index, "error", err)
 			}
 		}
+		maps.DeleteFunc(r.fetchBytes, func(index offset.Index, _ int64) bool { return !damaged[index] })
 		switch {
 		case len(damaged) > 0:
 			timer.Reset(retry)
@@ -84,10 +88,10 @@ func (r *imageRepair) run(ctx context.Context) {
 	}
 }
 
-// needed are those that are there, and the one that the log begins with, or will when it is cut.
+// needed are those that are there, and the one that the log begins with, or will when it is cut, and the one that a backup has missed.
 func (r *imageRepair) needed() []offset.Index {
 	all := r.store.images.list()
-	for _, first := range []offset.Index{r.store.log.FirstIndex(), r.wanted()} {
+	for _, first := range []offset.Index{r.store.log.FirstIndex(), r.wanted(), offset.Index(r.store.images.requested.Load())} {
 		if first > 1 && !slices.Contains(all, first) {
 			all = append(all, first)
 		}
@@ -154,6 +158,9 @@ func (r *imageRepair) fetch(ctx context.Context, index offset.Index) (from Serve
 	defer r.store.installing.Unlock()
 	errs := []error{errors.New("there is no other member")}
 	for _, id := range r.others() {
+		if !r.hasRoomFor(index) {
+			return "", errNoRoom
+		}
 		err := r.fetchFrom(ctx, id, index)
 		if err == nil {
 			return id, nil
@@ -161,6 +168,14 @@ func (r *imageRepair) fetch(ctx context.Context, index offset.Index) (from Serve
 		errs = append(errs, fmt.Errorf("%s: %w", id, err))
 	}
 	return "", errors.Join(errs[min(1, len(errs)-1):]...)
+}
+
+var errNoRoom = errors.New("the disk has no room for a copy")
+
+// hasRoomFor reports false if a snapshot that was offered before would not fit on the disk.
+func (r *imageRepair) hasRoomFor(index offset.Index) bool {
+	free, err := r.store.log.FreeBytes()
+	return err != nil || free >= r.fetchBytes[index]
 }
 
 func (r *imageRepair) fetchFrom(ctx context.Context, id ServerID, index offset.Index) error {
@@ -171,6 +186,9 @@ func (r *imageRepair) fetchFrom(ctx context.Context, id ServerID, index offset.I
 		}
 		if err != nil {
 			return err
+		}
+		if r.fetchBytes[index] = m.stateBytes + int64(len(o.Image)); !r.hasRoomFor(index) {
+			return errNoRoom
 		}
 		w, err := r.store.images.take(o, m)
 		if err != nil {

@@ -1,13 +1,16 @@
 package raftlog
 
 import (
+	"context"
 	"errors"
+	"io"
 	"path"
 	"testing"
 	"time"
 
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/vfs"
+	"github.com/raftmq/raftmq/raftlog/internal/wire"
 )
 
 // imageRots are kinds of damage to an image's directory.
@@ -159,6 +162,50 @@ func TestARepairDoesNotWaitForAnInstall(t *testing.T) {
 		defer n.store.installing.Unlock()
 		if _, err := (&imageRepair{store: n.store}).fetch(t.Context(), 5); !errors.Is(err, errInstalling) {
 			t.Errorf("got %v", err)
+		}
+	})
+}
+
+// loseSnapshot makes a snapshot point, and removes the snapshot from one member.
+func (c *testCluster) loseSnapshot(t *testing.T, tn *testNode) offset.Index {
+	c.sendTexts("a", 200)
+	index := c.boundary()
+	c.converged(5 * time.Second)
+	c.until("the snapshot", 5*time.Second, func() bool { return tn.wholeImage(index) })
+	if err := tn.node.store.images.removeWhere(func(i offset.Index) bool { return i == index }); err != nil {
+		t.Fatal(err)
+	}
+	return index
+}
+
+func TestABackupGetsASnapshotThatItsMemberLacks(t *testing.T) {
+	tune := func(o *Options) { o.Space.Checkpointed = func(upTo offset.Index) offset.Index { return upTo } }
+	bubbleOf(t, tune, func(t *testing.T, c *testCluster) {
+		leader := c.waitLeader()
+		index := c.loseSnapshot(t, leader)
+		c.until("a copy of the snapshot", 10*time.Second, func() bool { return leader.node.CopySnapshot(io.Discard, index) == nil })
+	})
+}
+
+func TestASnapshotIsNotDownloadedWhileItDoesNotFit(t *testing.T) {
+	bubble(t, func(t *testing.T, c *testCluster) {
+		f, requests := c.followers()[0], 0
+		index := c.loseSnapshot(t, f)
+		r := &imageRepair{store: f.node.store, others: f.node.engine.others, fetchBytes: map[offset.Index]int64{}}
+		r.ask = func(ctx context.Context, id ServerID, index offset.Index, take func(*wire.Offer) error) error {
+			requests++
+			return f.node.engine.imageOf(ctx, id, index, take)
+		}
+		total, free, _ := f.fs.Usage("data")
+		f.fs.SetCapacity(total - free + 100)
+		for range 3 {
+			if _, err := r.fetch(t.Context(), index); !errors.Is(err, errNoRoom) || requests != 1 {
+				t.Fatalf("after %d requests: %v", requests, err)
+			}
+		}
+		f.fs.SetCapacity(total)
+		if _, err := r.fetch(t.Context(), index); err != nil || !f.wholeImage(index) {
+			t.Errorf("with room: %v", err)
 		}
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -40,7 +41,8 @@ type imageStore struct {
 	// for while the disk hangs. It is a channel because a bubble's time stands still while somebody waits for a mutex.
 	changing chan struct{}
 
-	suspect wait.Bell // some image is damaged
+	suspect   wait.Bell     // some image is damaged
+	requested atomic.Uint64 // the index of the last snapshot that a backup could not open
 
 	mu      sync.Mutex
 	indexes []offset.Index // of published images, ascending; changed with changing full, too

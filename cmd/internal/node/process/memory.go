@@ -57,6 +57,7 @@ func fitMemory(o *broker.Options, shares memory.Shares, members int) {
 	n := int64(max(members, 1))
 	// The members share the memory for requests, but one whose broker group is stalled must leave some to the others.
 	o.Limits.InFlightSize = min(o.Limits.InFlightSize, shares.Requests.Limit()/min(n, 2))
+	o.Memory.Forwarded = memory.NewBudget(shares.Forwarded.Limit()/min(n, 2), shares.Forwarded)
 	o.Raft.QueueBytesMax = min(o.Raft.QueueBytesMax, shares.RaftQueues/n)
 	o.Raft.TailCacheBytes = min(o.Raft.TailCacheBytes, shares.TailCaches/n)
 	o.Tier.CacheBytes = min(o.Tier.CacheBytes, shares.TierCaches/n)

@@ -66,3 +66,16 @@ func TestConfiguredSizesAreUpperBounds(t *testing.T) {
 		}
 	}
 }
+
+func TestAStalledMemberLeavesMemoryForForwardedRequests(t *testing.T) {
+	shares := memory.Divide(1 << 30)
+	var stalled, other broker.Options
+	fitMemory(&stalled, shares, 3)
+	fitMemory(&other, shares, 3)
+	for !stalled.Memory.Forwarded.Spent() {
+		stalled.Memory.Forwarded.Add(64 << 10)
+	}
+	if b := other.Memory.Forwarded; b.Spent() || !b.TryReserve(4<<20) {
+		t.Errorf("one member holds %d of %d bytes, and another must wait", shares.Forwarded.Used(), shares.Forwarded.Limit())
+	}
+}
