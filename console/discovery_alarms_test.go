@@ -73,6 +73,10 @@ func TestVerdict(t *testing.T) {
 			"member_cut_off", "member_cut_off", false},
 		"stuck":   {func(_ *Nodes, _ *NodeMember, p *RaftPeer) { p.StuckMS = 12_000 }, "member_stuck", "stuck", false},
 		"stalled": {func(_ *Nodes, m *NodeMember, _ *RaftPeer) { m.StalledMS = 5000 }, "storage_stalled", "storage_stalled", true},
+		"could not connect again": {func(c *Nodes, m *NodeMember, _ *RaftPeer) {
+			m.CredentialErrors = map[string]string{"n0": "secrets differ", "n1": "secrets differ"}
+			c.Members[0].CredentialErrors = map[string]string{"n2": "secrets differ"}
+		}, "credentials_differ", "credentials_differ", true},
 		"fenced": {func(c *Nodes, _ *NodeMember, _ *RaftPeer) {
 			for i := range c.Members {
 				c.Members[i].Tier = &TierView{State: "on"}

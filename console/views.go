@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker"
+	"github.com/raftmq/raftmq/raftlog"
 )
 
 // Process is the answer of GET /v1/cluster: what runs in one process.
@@ -90,6 +91,8 @@ type MemberView struct {
 	// Machine and Zone are those of its node, if they are known.
 	Machine string `json:"machine,omitempty"`
 	Zone    string `json:"zone,omitempty"`
+
+	CredentialErrors map[string]string `json:"credential_errors,omitempty"` // by node, the secret or certificate that would make a new connection to it fail
 }
 
 // Scrub is what the background check of the sealed segments has done since the start.
@@ -178,6 +181,20 @@ type Failure struct {
 	Sentence *Sentence `json:"sentence,omitempty"`
 }
 
+// credentialErrors returns nil if there are none.
+func credentialErrors(members []raftlog.Member) (byNode map[string]string) {
+	for _, m := range members {
+		if m.CredentialsError == "" {
+			continue
+		}
+		if byNode == nil {
+			byNode = map[string]string{}
+		}
+		byNode[m.ID.Name()] = m.CredentialsError
+	}
+	return byNode
+}
+
 // viewMember turns a member's status into its view.
 func viewMember(s broker.Status) MemberView {
 	r := s.Raft
@@ -191,7 +208,7 @@ func viewMember(s broker.Status) MemberView {
 		CatalogRevision: s.Catalog.Revision, CatalogProblem: s.Catalog.Problem, CatalogFailingMS: s.Catalog.Failing.Milliseconds(),
 		ClusterID:      s.Catalog.Cluster,
 		ResizingTopics: s.ResizingTopics, Retirement: s.Retirement, RetiredGroups: s.RetiredGroups,
-		Tier: viewTier(s.Tier), LogHolder: s.LogHolder, Operations: s.Operations,
+		Tier: viewTier(s.Tier), LogHolder: s.LogHolder, Operations: s.Operations, CredentialErrors: credentialErrors(r.Members),
 	}
 	if s.Catalog.Joining {
 		v.Catalog = "joining"

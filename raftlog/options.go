@@ -43,6 +43,9 @@ type Options struct {
 	// one that this member uses. Optional; while it returns none, Secret applies.
 	Secrets  func() [][]byte
 	Insecure bool
+	// CertificatesVersion returns a text that changes with the TLS certificates of Listener and Dial, so that new ones are
+	// tried at once. Optional.
+	CertificatesVersion func() string
 
 	HeartbeatTimeout   time.Duration // default 500 ms
 	ElectionTimeout    time.Duration // default 500 ms

@@ -29,6 +29,8 @@ type Member struct {
 	ShortOfSpace bool
 	// Fitness says whether the member has been unfit to lead for some seconds. Only the leader knows it.
 	Fitness Fitness
+	// CredentialsError says which secret or certificate would make a new connection to this member fail; "" if none would.
+	CredentialsError string
 }
 
 // Status is a consistent view for status output and metrics.
@@ -145,6 +147,9 @@ func (in *instance) statusOf(server raft.Server, l Leadership) Member {
 	m.Address = p.Address()
 	if err := p.Complaint(); err != nil {
 		m.Refused = err.Error()
+	}
+	if err := p.CredentialsError(); err != nil {
+		m.CredentialsError = err.Error()
 	}
 	if l.Self {
 		m.MatchIndex, _, m.LastContact = p.Progress(uint64(l.Term))

@@ -35,6 +35,8 @@ type Member struct {
 	Tier                             Tier
 	Operations                       []Operation
 	Machine, Zone                    string // "" if unknown
+
+	CredentialErrors map[string]string // by node, why a new connection to it would fail
 }
 
 // Operation is the resize of a topic or the retirement of a broker group.
@@ -57,7 +59,7 @@ type Peer struct {
 
 // CheckNodes judges the nodes of all broker groups.
 func CheckNodes(groups []Group) (found []Finding) {
-	for _, check := range []func(*Group) []Finding{checkLeader, checkMembers, checkPeers, checkMissing, checkPlacement, checkTier} {
+	for _, check := range []func(*Group) []Finding{checkLeader, checkMembers, checkPeers, checkCredentials, checkMissing, checkPlacement, checkTier} {
 		for i := range groups {
 			found = append(found, check(&groups[i])...)
 		}

@@ -9,7 +9,7 @@ import (
 
 // perNode are the rules about a node whose texts also fit several of its broker groups.
 var perNode = []*Rule{DiskFull, NodeDown, MemberCutOff, AdminUnreachable, SlowDisk, WrongClock, DiskLow, DiskFilling, DiskAtLimit,
-	RetentionTooLong, OlderRelease}
+	RetentionTooLong, OlderRelease, CredentialsDiffer}
 
 // backlogs are the ids of the rules about a consumer group's backlog, the most specific first.
 var backlogs = []string{ConsumerPaused.ID, NoConsumer.ID, LagGrowing.ID, ConsumerBehind.ID, RetryBacklog.ID}
@@ -50,7 +50,7 @@ func (f *Finding) add(other Finding) {
 		a, _ := strconv.ParseInt(f.Params[name], 10, 64) // 0 for a name
 		b, _ := strconv.ParseInt(text, 10, 64)
 		switch name {
-		case "group", "by", "for":
+		case "group", "by", "for", "nodes":
 			groups := slices.Sorted(slices.Values(strings.Split(f.Params[name]+", "+text, ", ")))
 			f.Params[name] = strings.Join(slices.Compact(groups), ", ")
 		case "lag", "growth", "count", "bytes":

@@ -138,6 +138,9 @@ var (
 	MemberCutOff = rule("member_cut_off", Warning, "RaftmqMemberCutOff",
 		"{node} is running, but has no Raft contact with the leader of {group}, so it does not replicate.",
 		"Check its process log, that it has the same Raft secret and certificates as the others, and that they reach each other's Raft ports.")
+	CredentialsDiffer = rule("credentials_differ", Warning, "RaftmqCredentialsDiffer",
+		"The Raft secret or the certificates of {node} do not match those of {nodes}. New connections fail, so the next failure can stop writes to {group}.",
+		"Give all nodes the current secret and certificate files, and reload them, before you restart any.")
 	MemberStuck = rule("member_stuck", Warning, "RaftmqMemberStuck",
 		"{node} answers heartbeats but does not accept log entries of {group}.", "Check its disk, then its process log.")
 	SlowDisk = rule("slow_disk", Warning, "RaftmqMemberUnfit",

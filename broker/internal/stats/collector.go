@@ -199,6 +199,7 @@ func (c *collector) collectStatus(out output) {
 		metricStuck:       float64(stuck),
 		metricUnfit:       float64(countUnfit(s.Members)),
 		metricSilent:      float64(countSilent(s)),
+		metricMismatched:  float64(countMismatched(s.Members)),
 		metricRefused:     float64(refused),
 		metricReady:       boolValue(c.sources.Serving()),
 		metricKeyIndexLag: float64(c.sources.State.KeysBehind()),
@@ -307,6 +308,16 @@ func countUnfit(members []raftlog.Member) (unfit int) {
 		}
 	}
 	return unfit
+}
+
+// countMismatched counts the members whose secret or certificates do not match those of this one.
+func countMismatched(members []raftlog.Member) (mismatched int) {
+	for _, m := range members {
+		if m.CredentialsError != "" {
+			mismatched++
+		}
+	}
+	return mismatched
 }
 
 // countUnhealthy counts the members that are stuck and those that this member refuses.

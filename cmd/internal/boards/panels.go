@@ -82,6 +82,7 @@ var dashboardRows = []row{
 		lines("Stuck members", "raftmq_raft_stuck_members"),
 		lines("Members unfit to lead", "raftmq_raft_unfit_members"),
 		lines("Members without Raft contact", "raftmq_raft_silent_members"),
+		lines("Members with other credentials", "raftmq_raft_mismatched_members"),
 		lines("Refused members", "raftmq_raft_refused_members"),
 		lines("Floating addresses taken over", "raftmq_floating_stand_in"),
 		lines("Holders of each floating address", "raftmq_floating_holders"),

@@ -55,6 +55,7 @@ var healthy = map[string]string{
 	`raftmq_raft_silent_members{` + ofMember + `}`:                "0+0x180",
 	`raftmq_raft_unfit_members{` + ofMember + `}`:                 "0+0x180",
 	`raftmq_raft_stuck_members{` + ofMember + `}`:                 "0+0x180",
+	`raftmq_raft_mismatched_members{` + ofMember + `}`:            "0+0x180",
 	`raftmq_raft_refused_members{` + ofMember + `}`:               "0+0x180",
 	`raftmq_floating_stand_in{` + ofAddress + `}`:                 "0+0x177 1+0x3", // a restart
 	`raftmq_floating_holders{` + ofAddress + `}`:                  "1+0x180",
@@ -100,6 +101,7 @@ var troubles = map[string]struct{ series, values, labels string }{
 	"RaftmqMemberCutOff":      {`raftmq_raft_silent_members{` + ofMember + `}`, "0+0x170 1+0x10", ofMember},
 	"RaftmqMemberStuck":       {`raftmq_raft_stuck_members{` + ofMember + `}`, "0+0x170 1+0x10", ofMember},
 	"RaftmqMemberUnfit":       {`raftmq_raft_unfit_members{` + ofMember + `}`, "0+0x170 1+0x10", ofMember},
+	"RaftmqCredentialsDiffer": {`raftmq_raft_mismatched_members{` + ofMember + `}`, "0+0x170 1+0x10", ofMember},
 	"RaftmqMemberRefused":     {`raftmq_raft_refused_members{` + ofMember + `}`, "0+0x170 1+0x10", ofMember},
 	"RaftmqAddressTakenOver":  {`raftmq_floating_stand_in{` + ofAddress + `}`, "0+0x170 1+0x10", ofAddress},
 	"RaftmqAddressUnsettled":  {`raftmq_floating_holders{` + ofAddress + `}`, "1+0x170 0+0x10", ofAddress},

@@ -15,7 +15,7 @@ func TestTheCodesOfThePageAreThoseOfTheCode(t *testing.T) {
 		"vote answer": frameVoteAnswer, "TimeoutNow": frameTimeoutNow, "TimeoutNow answer": frameTimeoutNowAnswer, "install": frameInstall,
 		"install answer": frameInstallAnswer, "chunk": frameChunk, "probe": frameProbe, "probe answer": frameProbeAnswer,
 		"assign": frameAssign, "assign answer": frameAssignAnswer,
-		"want": frameWant, "room": frameRoom, "room answer": frameRoomAnswer,
+		"want": frameWant, "room": frameRoom, "room answer": frameRoomAnswer, "call back": frameCallBack,
 	}
 	rows := formatpage.Rows(t, page, "Frames")[1:]
 	if len(rows) != len(kinds) {

@@ -41,6 +41,7 @@ const (
 	frameWant // of an image; answered like an install, without a term and without answers to it
 	frameRoom
 	frameRoomAnswer
+	frameCallBack
 )
 
 const (

@@ -43,6 +43,8 @@ type Peer struct {
 	leaving      bool      // what it said in its newest answer to a heartbeat
 	leavingAsked time.Time // when that heartbeat was sent
 
+	credentials error // see CredentialsError
+
 	promised promises  // over all leaderships
 	image    time.Time // when a piece of an image that it is sent went out, or it said that it works on it
 }

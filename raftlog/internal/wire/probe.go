@@ -104,6 +104,10 @@ func (n *Network) serveBootstrap(l *link) {
 		if _, err := io.ReadFull(l.r, body); err != nil {
 			return
 		}
+		if kind == frameCallBack {
+			n.callBack.Store(true)
+			return
+		}
 		answer, err := n.bootstrapAnswer(l.from, kind, body)
 		if err != nil || l.send(answer) != nil {
 			return

@@ -118,6 +118,9 @@ func (m *member) open() (err error) {
 	o.Raft.Secrets, o.Catalog.Secrets, o.RegisterSecrets = p.raftSecrets(g.Name), p.raftSecrets(o.Catalog.Group), p.nameServerSecrets()
 	o.Dial, o.Raft.Dial, o.Raft.ElectionOffset = p.dial(), p.dial(), m.placement().electionOffset
 	o.Raft.Room, o.Raft.ForgetAddresses = p.room, p.config.Readdressed
+	if p.certificates != nil && p.config.TLS.BetweenNodes {
+		o.Raft.CertificatesVersion = p.certificates.Version
+	}
 	fitMemory(&o, p.memory, len(p.current().Groups(m.node)))
 	o.AddressMoved = p.floater.addressMoved()
 	o.Raft.Resolve = func(node string) (string, bool) {

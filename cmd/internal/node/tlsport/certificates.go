@@ -94,6 +94,14 @@ func (c *Certificates) Expiry() time.Time {
 	return time.Time{}
 }
 
+// Version returns a text that changes whenever the files were read again.
+func (c *Certificates) Version() string {
+	c.now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return fmt.Sprint(c.stamps)
+}
+
 func (c *Certificates) fault(h held, hosts []string) error {
 	if h.certificate == nil {
 		return nil

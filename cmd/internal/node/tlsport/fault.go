@@ -51,12 +51,20 @@ func explain(err error, address, authorities string) error {
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
 		what = fmt.Sprintf("%s (%s)", what, invalid.Cert.Subject.CommonName)
 		if fault := faultOf(what, invalid.Cert, time.Now(), nil); fault != nil {
-			return fault
+			return explained{fault, err}
 		}
 	case errors.As(err, &host):
-		return fmt.Errorf("%s is for %s, not for %s", what, hostsOf(host.Certificate), host.Host)
+		return explained{fmt.Errorf("%s is for %s, not for %s", what, hostsOf(host.Certificate), host.Host), err}
 	case errors.As(err, &unknown):
-		return fmt.Errorf("%s is signed by %q, which %s does not trust", what, unknown.Cert.Issuer.CommonName, authorities)
+		return explained{fmt.Errorf("%s is signed by %q, which %s does not trust", what, unknown.Cert.Issuer.CommonName, authorities), err}
 	}
 	return err
 }
+
+// explained replaces the text of an error.
+type explained struct {
+	error
+	cause error
+}
+
+func (e explained) Unwrap() error { return e.cause }

@@ -22,6 +22,7 @@ export const findingsInChinese: Record<string, [summary: string, action: string]
   lost_directory: ["{node} 的数据目录为空，已不再是 {group} 的成员。", "集群会自动修复它。如果 raftmq cluster moves 没有显示修复，请用 raftmq raft rejoin {node} 重建它。"],
   group_not_started: ["{group} 自开始恢复以来尚未启动。", "请等待恢复结束。如果持续如此，请查看其节点的进程日志。"],
   admin_silent: ["管理端口 {address} 无响应，该节点的状态未知。", "请启动该节点，或检查它的 admin.listen 和防火墙。"],
+  credentials_differ: ["{node} 的 Raft 密钥或证书与 {nodes} 的不匹配。新连接无法建立，下一次故障可能导致 {group} 停止写入。", "请先为所有节点提供最新的密钥和证书文件并重新加载配置，再重启任何节点。"],
   member_cut_off: ["{node} 正在运行，但与 {group} 的 Leader 没有 Raft 通信，因此没有复制日志。", "请查看它的进程日志，确认它的 Raft 密钥和证书与其他节点一致，且各节点的 Raft 端口互通。"],
   slow_disk: ["{node} 的磁盘比其他节点慢很多，因此 {group} 的 Leader 由其他节点担任。", "请检查磁盘，以及云盘是否被限速。如果再有一个成员故障，发送将等待这块磁盘。"],
   wrong_clock: ["{node} 的时钟与其他节点不一致，因此 {group} 的 Leader 由其他节点担任。", "请用 chrony 或 systemd-timesyncd 同步所有时钟。校正在一分钟后生效。"],
