@@ -8,7 +8,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          description: Sends fail until a majority of the members are running and can reach each other. Run raftmq cluster status to see which are missing.
+          description: Sends fail. raftmq cluster status shows which nodes are missing. An election normally takes seconds. If this lasts, start the missing nodes and check that they can reach each other.
           summary: Broker group {{ $labels.broker_group }} has no leader
       - alert: RaftmqDiskFull
         expr: raftmq_disk_full > 0
@@ -16,7 +16,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          description: Free disk space, or lower store.retention and reload. Consumers can still read.
+          description: Consumers can still read. Free disk space, or let the consumers catch up. If you lower store.retention instead, older messages are lost, even unread ones.
           summary: '{{ $labels.node }} refuses sends because its disk is full'
       - alert: RaftmqLogDamaged
         expr: raftmq_log_damaged > 0
@@ -24,7 +24,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          description: The broker group continues with one replica fewer. Check the disk, then rebuild the member with raftmq raft rejoin.
+          description: The broker group continues with one replica fewer. Check the disk, then rebuild the member with raftmq raft rejoin {{ $labels.node }}.
           summary: The log of {{ $labels.node }} has a corrupt record
       - alert: RaftmqMemberFailed
         expr: raftmq_member_failed > 0
@@ -32,7 +32,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          description: raftmq cluster status shows why. If its data is damaged, rebuild it with raftmq raft rejoin; otherwise the node restarts it.
+          description: raftmq cluster status shows why. If its data is damaged, rebuild it with raftmq raft rejoin {{ $labels.node }} --group {{ $labels.broker_group }}. Otherwise remove the cause; the node restarts the member by itself.
           summary: The member of {{ $labels.broker_group }} on {{ $labels.node }} has stopped
       - alert: RaftmqStorageStalled
         expr: raftmq_storage_stalled_seconds > 1
@@ -40,7 +40,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          description: Check the disk and the kernel log. If the member was the leader, the broker group fails over automatically.
+          description: Check the disk and the kernel log. If {{ $labels.node }} was the leader, {{ $labels.broker_group }} fails over automatically.
           summary: The disk of {{ $labels.node }} is not responding
       - alert: RaftmqNoBrokers
         expr: raftmq_namesrv_brokers == 0
@@ -48,7 +48,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          description: Clients get no routes from this NameServer. Check that the brokers list it in namesrv.addrs and can reach it.
+          description: Clients get no routes from this NameServer. Check that the NameServers in namesrv.addrs are running and that each broker can reach them.
           summary: NameServer {{ $labels.instance }} has no registered brokers
       - alert: RaftmqTierFenced
         expr: raftmq_tier_state{state="fenced"} > 0
@@ -56,7 +56,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          description: This copy refuses sends. Stop one of the two copies. To go on with this one, run raftmq tier take-over.
+          description: This copy refuses sends. Use the other copy, or fail back to this one with raftmq cluster promote, which brings the other copy's messages along. With raftmq tier take-over --group {{ $labels.broker_group }}, all that the other copy has accepted is lost.
           summary: Another copy of broker group {{ $labels.broker_group }} owns its archive
       - alert: RaftmqTierDamaged
         expr: raftmq_tier_damaged_objects > 0
@@ -64,7 +64,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          description: Consumers that need its messages cannot go on. The leader uploads it again if its log has them. Otherwise put it back and run raftmq tier verify, or give it up with raftmq tier skip.
+          description: Consumers that need its messages cannot go on. The leader uploads it again if its log has them. Otherwise put the object back and run raftmq tier verify --group {{ $labels.broker_group }}, or give its messages up with raftmq tier skip.
           summary: The archive of broker group {{ $labels.broker_group }} has a damaged or missing object
       - alert: RaftmqNodeDown
         expr: up{job="raftmq"} == 0
@@ -72,7 +72,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: Restart the node. If another node fails, its broker group may lose its majority.
+          description: One more failure may stop its broker groups. Start NODE, or check its machine and network. If it is lost for good, replace it with raftmq node add and raftmq node remove NODE.
           summary: Node {{ $labels.instance }} is down
       - alert: RaftmqNotServing
         expr: raftmq_serving == 0
@@ -80,7 +80,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: Request /readyz?verbose on the node's admin port to see what it is waiting for.
+          description: This is normal just after a start. Request /readyz?verbose on its admin port to see what it is waiting for.
           summary: '{{ $labels.node }} is running but not serving clients'
       - alert: RaftmqMemberCutOff
         expr: raftmq_raft_silent_members > 0
@@ -88,15 +88,23 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: One more failure may stop the broker group. raftmq cluster status names the member. If it runs, check its process log, its Raft secret and the network.
+          description: One more failure may stop the broker group. raftmq cluster status names the member. Check its process log, that it has the same Raft secret and certificates as the others, and that they reach each other's Raft ports.
           summary: A member of {{ $labels.broker_group }} has no Raft contact with its leader
+      - alert: RaftmqCredentialsDiffer
+        expr: raftmq_raft_mismatched_members > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          description: The next failure may stop the broker group. Give all nodes the current secret and certificate files, and reload them, before you restart any.
+          summary: The Raft secret or the certificates of {{ $labels.node }} do not match those of another member of {{ $labels.broker_group }}
       - alert: RaftmqMemberStuck
         expr: raftmq_raft_stuck_members > 0
         for: 1m
         labels:
           severity: warning
         annotations:
-          description: Find the member with raftmq raft list-peers. Check its disk, then its process log.
+          description: raftmq cluster status names the member. Check its disk, then its process log.
           summary: A member of {{ $labels.broker_group }} answers heartbeats but does not accept log entries
       - alert: RaftmqMemberUnfit
         expr: raftmq_raft_unfit_members > 0
@@ -112,7 +120,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: The refused member runs on an old copy of its data directory, or runs twice. Stop it and rebuild it with raftmq raft rejoin.
+          description: The refused member runs on an old copy of its data directory, or runs twice. Stop it and rebuild it with raftmq raft rejoin NODE.
           summary: '{{ $labels.node }} refuses another member of {{ $labels.broker_group }}'
       - alert: RaftmqAddressTakenOver
         expr: raftmq_floating_stand_in > 0
@@ -120,7 +128,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: The address returns when its owner is ready. If that node runs, check its log, its network interface and floating.port.
+          description: The address returns when {{ $labels.owner }} is ready. If it runs, check its log, its network interface and floating.port.
           summary: '{{ $labels.node }} holds the floating address of {{ $labels.owner }}'
       - alert: RaftmqAddressUnsettled
         expr: raftmq_floating_holders != 1
@@ -136,7 +144,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: It refuses admin changes and misses those made elsewhere, such as revoked users. raftmq cluster status shows the cause.
+          description: It refuses admin changes and misses those made elsewhere, such as revoked users. Check that the first broker group of the cluster file has a leader that {{ $labels.broker_group }} can reach. Run raftmq cluster adopt only if the log of {{ $labels.broker_group }} asks for it.
           summary: Broker group {{ $labels.broker_group }} cannot sync with the cluster catalog
       - alert: RaftmqTierMisconfigured
         expr: raftmq_tier_state{state=~"not_configured|misplaced"} > 0 or (raftmq_serving > 0 and on (cluster, broker_group) raftmq_tier_problem unless raftmq_tier_problem)
@@ -144,7 +152,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: Give all nodes the same tier block and release. raftmq tier status shows each member's state.
+          description: raftmq tier status shows each member's state. Give all nodes the same tier block and release. If you remove the block from all nodes and run raftmq tier off --discard --group {{ $labels.broker_group }}, messages that only the archive has are lost.
           summary: '{{ $labels.node }} lacks the tier of broker group {{ $labels.broker_group }}, or uses another bucket or prefix'
       - alert: RaftmqTierFailing
         expr: raftmq_tier_problem > 0 and ignoring (state) raftmq_tier_state{state=~"failing|starting"} > 0
@@ -152,7 +160,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: Run raftmq tier status for the cause, and raftmq doctor on the node to test the store.
+          description: Run raftmq tier status for the cause, and raftmq doctor on {{ $labels.node }} to test the store.
           summary: '{{ $labels.node }} has a problem with the object store of broker group {{ $labels.broker_group }}'
       - alert: RaftmqTierBehind
         expr: max by (cluster, broker_group) (raftmq_tier_upload_lag_seconds) > 1800
@@ -160,7 +168,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: The log cannot be removed before it is archived. If raftmq tier status shows no error, raise tier.upload_rate or check the network to the store.
+          description: The log cannot be removed before it is archived. Run raftmq tier status. If it shows no error, raise tier.upload_rate or check the network to the store.
           summary: The upload of broker group {{ $labels.broker_group }} is more than 30 minutes behind
       - alert: RaftmqTierLarge
         expr: max by (cluster, broker_group) (raftmq_tier_intervals) > 80000
@@ -168,7 +176,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: Raise tier.interval and store.boundary_size, shorten the longest retention, or add a broker group.
+          description: Raise tier.interval and store.boundary_size, or add a broker group. If you shorten the longest retention instead, older messages are lost.
           summary: The archive of broker group {{ $labels.broker_group }} is near or above the 100,000 intervals that it is designed for
       - alert: RaftmqMemberBehind
         expr: raftmq_raft_lag_entries > 10000
@@ -200,7 +208,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: Sends are refused when less than store.disk_reserve is free. Free disk space, or lower store.retention and reload.
+          description: Sends are refused when less than store.disk_reserve is free. Free disk space, or let the consumers catch up. If you lower store.retention instead, older messages are lost, even unread ones.
           summary: The disk of {{ $labels.node }} is nearly full
       - alert: RaftmqDiskFilling
         expr: (raftmq_disk_room_bytes == 0 or (raftmq_disk_room_bytes / (deriv(raftmq_disk_held_bytes[5m]) > 0) < 1800 and raftmq_disk_held_bytes offset 150s) or (raftmq_disk_room_bytes / (deriv(raftmq_disk_held_bytes[1h]) > 0) < 21600 and raftmq_disk_held_bytes offset 1800s) or (clamp_min(((raftmq_disk_free_min_bytes or raftmq_disk_reserve_bytes) - raftmq_disk_free_bytes) / deriv(raftmq_disk_free_bytes[1h]), 0) and predict_linear(raftmq_disk_free_bytes[1h], 21600) < raftmq_disk_reserve_bytes and raftmq_disk_free_bytes offset 30m unless raftmq_disk_free_bytes < 2 * raftmq_disk_reserve_bytes)) unless raftmq_disk_full > 0
@@ -208,7 +216,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: The oldest messages are then deleted early, or sends are refused (store.when_full). Free disk space, or lower store.retention and reload.
+          description: The oldest messages are then deleted early, or sends are refused (store.when_full). Free disk space, or let the consumers catch up. If you lower store.retention instead, older messages are lost, even unread ones.
           summary: At the current rate, the disk of {{ $labels.node }} will be full in {{ $value | humanizeDuration }}
       - alert: RaftmqLogHeld
         expr: raftmq_log_holder{kind!="retention"} and on (cluster, broker_group) ALERTS{alertname=~"RaftmqDisk(Full|Low|Filling)", alertstate="firing"}
@@ -216,7 +224,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: Disk space is running out. Have the messages consumed, or give them up. raftmq doctor explains the cause.
+          description: Disk space is running out. raftmq doctor names the cause and its remedy.
           summary: 'The oldest log of {{ $labels.broker_group }} is held by: {{ $labels.kind }} {{ $labels.consumer_group }} {{ $labels.topic }}'
       - alert: RaftmqCertificateExpiry
         expr: (raftmq_certificate_expiry_timestamp_seconds or raftmq_trusted_certificate_expiry_timestamp_seconds) - time() < 30 * 86400
@@ -224,7 +232,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: It is the process's own, unless the labels role and name say otherwise. Issue a new one with raftmq config certificate, and overwrite its files. No restart is needed.
+          description: It is the process's own, unless the labels role and name say otherwise. Issue a new one with raftmq config certificate, and overwrite its files. For a CA, see Replace credentials in the manual.
           summary: A TLS certificate that {{ $labels.instance }} uses has less than 30 days left
       - alert: RaftmqBackupOld
         expr: time() - max by (cluster, broker_group) (raftmq_last_backup_timestamp_seconds != 0) > 26 * 3600
@@ -232,7 +240,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: Check the job that runs raftmq backup create, or with a second tier the leader's log. The rule expects a daily backup, and is silent for a broker group that never had one.
+          description: Check the job that runs raftmq backup create. With a second tier, the leader's log has the cause. The rule expects a daily backup, and is silent for a broker group that never had one.
           summary: The last complete backup of broker group {{ $labels.broker_group }} is more than 26 hours old
       - alert: RaftmqFileBackupOld
         expr: time() - max by (cluster, broker_group) (raftmq_last_file_backup_timestamp_seconds != 0) > 26 * 3600 < 194 * 3600 and time() - max by (cluster, broker_group) (raftmq_last_backup_timestamp_seconds) <= 26 * 3600
@@ -248,7 +256,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: Start its consumers, or delete the consumer group if it is no longer used.
+          description: Start its consumers. If it is no longer used, delete the consumer group; its offsets, retries and dead letters are then lost.
           summary: Consumer group {{ $labels.consumer_group }} has a backlog on topic {{ $labels.topic }} and no consumer
       - alert: RaftmqLagGrowing
         expr: min_over_time(rocketmq_consumer_lag_messages{topic!~"%RETRY%.*"}[2m]) - max_over_time(rocketmq_consumer_lag_messages{topic!~"%RETRY%.*"}[2m] offset 4m) >= 100 and max_over_time(rocketmq_consumer_lag_messages{topic!~"%RETRY%.*"}[2m]) > max_over_time(rocketmq_consumer_lag_messages{topic!~"%RETRY%.*"}[2m] offset 2m) unless ignoring (topic) raftmq_consumer_clients == 0
@@ -256,7 +264,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: Run raftmq group lag {{ $labels.consumer_group }} to see the lag per queue. Resume the consumer group if it is paused. Otherwise add consumers, or find out why they are slow or fail.
+          description: The consumer group may be paused. Run raftmq group lag {{ $labels.consumer_group }} to see the lag per queue. Add consumers, or find out why they are slow or fail.
           summary: The lag of consumer group {{ $labels.consumer_group }} on topic {{ $labels.topic }} keeps growing
       - alert: RaftmqConsumerBehind
         expr: raftmq_consumer_lag_seconds > 900
@@ -264,7 +272,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: Run raftmq group lag {{ $labels.consumer_group }} to see the lag per queue. Resume the consumer group if it is paused. Otherwise add consumers or find out why they fail. Delete the consumer group if it is no longer used.
+          description: The consumer group may be paused. Run raftmq group lag {{ $labels.consumer_group }} to see the lag per queue. Add consumers, or find out why they are slow or fail.
           summary: Consumer group {{ $labels.consumer_group }} lags more than 15 minutes on topic {{ $labels.topic }}
       - alert: RaftmqMessagesSkipped
         expr: raftmq_consumer_skipped_messages > 0
@@ -280,5 +288,5 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: List the dead letters with raftmq dlq list {{ $labels.consumer_group }}. Fix the consumer, then resend them with raftmq dlq resend.
+          description: raftmq dlq list {{ $labels.consumer_group }} shows them. Fix the consumer, then resend the dead letters in the console or with raftmq dlq resend {{ $labels.consumer_group }}.
           summary: Consumer group {{ $labels.consumer_group }} has new dead letters

@@ -52,7 +52,7 @@ type Rule struct {
 	Severity Severity
 	Alert    string // the Prometheus alert for the same problem; "" if the metrics do not show it
 	Summary  string // what is wrong, and what that means
-	Action   string // what to do
+	Action   string // what to do: first what is safe, then what loses messages, with the loss. The alert has the same text
 }
 
 var rules []*Rule
@@ -68,7 +68,7 @@ func rule(id string, severity Severity, alert, summary, action string) *Rule {
 const (
 	checkVotes = "Check that {node} and a majority of the nodes run, and that they reach each other at floating.port."
 	startNode  = "Start {node}, or check its machine and network. If it is lost for good, replace it with raftmq node add and raftmq node remove {node}."
-	freeDisk   = "Free disk space, or lower store.retention and reload."
+	freeDisk   = "Free disk space, or let the consumers catch up. If you lower store.retention instead, older messages are lost, even unread ones."
 	checkGroup = "Run raftmq group lag {consumer} to see the lag per queue. Add consumers, or find out why they are slow or fail."
 )
 
@@ -94,7 +94,7 @@ var (
 	NoLeader = rule("no_leader", Critical, "RaftmqNoLeader",
 		"{group} has no leader, so it accepts no messages.", "An election normally takes seconds. If this lasts, start the missing nodes and check that they can reach each other.")
 	NodeDownNoQuorum = rule("node_down_no_quorum", Critical, "RaftmqNoLeader",
-		"{node} is down, and {group} has lost its majority. Writes have stopped.", "Start {node}, or check its machine and network. If a majority is lost for good, see raftmq raft recover.")
+		"{node} is down, and {group} has lost its majority. Writes have stopped.", "Start {node}, or check its machine and network. If a majority is gone for good, run raftmq raft recover; messages that only they stored are lost.")
 	GroupNotStarted = rule("group_not_started", Critical, "",
 		"{group} has not started since its restore began.", "Wait for the restore to end. If this lasts, check the process logs of its nodes.")
 	Unregistered = rule("unregistered", Critical, "RaftmqNoBrokers",
@@ -102,7 +102,7 @@ var (
 		"Check that the NameServers in namesrv.addrs are running and that {node} can reach them.")
 	SplitGroup = rule("split_group", Critical, "",
 		"{node} leads a separate copy of {group}, apart from the one that {leader} leads.",
-		"Stop the nodes of the separate copy, then run raftmq raft rejoin for each.")
+		"Stop the nodes of the separate copy, then run raftmq raft rejoin for each. Messages that only that copy has are lost, unless you rescue them from the directory that the command sets aside.")
 	DiskFull = rule("disk_full", Critical, "RaftmqDiskFull",
 		"The disk of {node} is full, so it refuses sends. Consumers can still read.", freeDisk)
 	LogDamaged = rule("log_damaged", Critical, "RaftmqLogDamaged",
@@ -114,7 +114,8 @@ var (
 		"The disk of {node} is not responding.", "Check the disk and the kernel log. If {node} was the leader, {group} fails over automatically.")
 	TierFenced = rule("tier_fenced", Critical, "RaftmqTierFenced",
 		"Another copy of {group} owns its archive. This copy refuses sends.",
-		"Stop one of the two copies. To go on with this one, run raftmq tier take-over --group {group}.")
+		"Use the other copy, or fail back to this one with raftmq cluster promote, which brings the other copy's messages along. "+
+			"With raftmq tier take-over --group {group}, all that the other copy has accepted is lost.")
 	TierDamaged = rule("tier_damaged", Critical, "RaftmqTierDamaged",
 		"The archive of {group} has a damaged or missing object. Consumers that need its messages cannot go on.",
 		"The leader uploads it again if its log has them. Otherwise put the object back and run raftmq tier verify --group {group}, or give its messages up with raftmq tier skip.")
@@ -191,7 +192,7 @@ var (
 		"The retirement of {group} waits to begin.", "Watch it with raftmq cluster retire-group {group}, or add --cancel.")
 	TierNotConfigured = rule("tier_not_configured", Warning, "RaftmqTierMisconfigured",
 		"{group} uses an object store, but {node} has none configured. As the leader it would neither archive nor read archived messages.",
-		"Give all nodes the same tier block and release. To turn the tier off, remove the block from all nodes and run raftmq tier off --discard --group {group}.")
+		"Give all nodes the same tier block and release. If you remove the block from all nodes and run raftmq tier off --discard --group {group}, messages that only the archive has are lost.")
 	TierMisplaced = rule("tier_misplaced", Warning, "RaftmqTierMisconfigured",
 		"The archive of {group} is not in the bucket and prefix that {node} uses.", "Correct the tier block of {node}, or copy the archive there.")
 	TierFailing = rule("tier_failing", Warning, "RaftmqTierFailing",
@@ -201,7 +202,7 @@ var (
 		"The upload of {group} is {seconds} behind. Its log cannot be removed before it is archived.", "Run raftmq tier status. If it shows no error, raise tier.upload_rate or check the network to the store.")
 	TierLarge = rule("tier_large", Warning, "RaftmqTierLarge",
 		"The archive of {group} has {count} intervals. It is designed for 100,000, because each takes memory on every member.",
-		"Raise tier.interval and store.boundary_size, shorten the longest retention, or add a broker group.")
+		"Raise tier.interval and store.boundary_size, or add a broker group. If you shorten the longest retention instead, older messages are lost.")
 	LogHeldByConsumer = rule("log_held_by_consumer", Warning, "RaftmqLogHeld",
 		"Disk space is running out, and {consumer} has not read messages of topic {topic} that hold the log of {group}.",
 		"Start or add consumers. To give the messages up, skip them with raftmq group reset {consumer} --topic {topic} --to last, or delete the consumer group.")
@@ -219,7 +220,7 @@ var (
 		`Let the consumers catch up, or add disk space. To refuse sends instead, set store.when_full to "refuse" and reload.`)
 	RetentionTooLong = rule("retention_too_long", Warning, "",
 		"At the current rate, the disk of {node} has room for the messages of {seconds_left}, which is less than store.retention.",
-		"Older messages are deleted early, as far as store.when_full allows. Add disk space, or lower store.retention and reload.")
+		"Older messages are deleted early, as far as store.when_full allows. Add disk space. If you lower store.retention instead, unread messages of that age are lost too.")
 	CertificateExpiring = rule("certificate_expiring", Warning, "RaftmqCertificateExpiry",
 		"The TLS certificate of {name} ({role}) has the expiry date {date}. After that, connections that verify it fail.",
 		"Issue a new one with raftmq config certificate, and overwrite its files. For a CA, see Replace credentials in the manual.")
@@ -231,7 +232,7 @@ var (
 
 	NoConsumer = rule("no_consumer", Warning, "RaftmqNoConsumer",
 		"{consumer} has a backlog of {lag} and no consumer. The oldest has waited {seconds}.",
-		"Start its consumers, or delete the consumer group if it is no longer used.")
+		"Start its consumers. If it is no longer used, delete the consumer group; its offsets, retries and dead letters are then lost.")
 	LagGrowing = rule("lag_growing", Warning, "RaftmqLagGrowing",
 		"{consumer} is falling behind: its lag grew by {growth} in {seconds}, to {lag}.", checkGroup)
 	ConsumerBehind = rule("consumer_behind", Warning, "RaftmqConsumerBehind",

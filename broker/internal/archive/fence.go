@@ -25,7 +25,7 @@ func (a *Archiver) fence(ctx context.Context, t state.Tier, reason string) error
 	if err := a.propose(ctx, state.AppendPutTier(nil, t.Fence(a.Node.Lineage(), reason), 0)); err != nil {
 		return err
 	}
-	a.Logger.Error("fenced: another copy of the broker group owns the archive, so this one refuses sends; stop it, or run raftmq tier take-over",
+	a.Logger.Error("fenced: another copy of the broker group owns the archive, so this one refuses sends; raftmq cluster status names the remedies",
 		"archive", t.Name, "reason", reason)
 	return nil
 }

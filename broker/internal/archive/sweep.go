@@ -47,7 +47,7 @@ func (c *cleaner) checkCurrent(ctx context.Context) error {
 	if err := c.propose(ctx, state.AppendPutTier(nil, readOnly, 0)); err != nil {
 		return err
 	}
-	c.Logger.Error("archive made read-only: it is ahead of this broker group, which runs on an old copy of its disks; stop the copy, or run raftmq tier take-over",
+	c.Logger.Error("archive made read-only: it is ahead of this broker group, which runs on an old copy of its disks; stop this copy; with raftmq tier take-over, the newer messages in the archive are lost",
 		"archive", archive.Name, "archived", uint64(newest), "known", uint64(archive.Boundary))
 	return errStale
 }

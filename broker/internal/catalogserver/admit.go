@@ -58,7 +58,7 @@ func (s *Server) checkCluster(req *Request) error {
 	switch {
 	case req.Detached && !belongsToCopy():
 		return unavailable("broker group %s was restored as a copy, and is no part of cluster %s; "+
-			"begin its cluster file with a broker group of the copy, or restore it with --take-over to replace the original", req.Group, cluster.ID)
+			"begin its cluster file with a broker group of the copy, or restore it with --take-over to replace the original, whose newer messages are then lost", req.Group, cluster.ID)
 	case !req.Detached && req.Cluster != "" && req.Cluster != cluster.ID:
 		return unavailable("broker group %s belongs to cluster %s, but the catalog in %s to cluster %s; "+
 			"correct the cluster file, or merge them with raftmq cluster adopt", req.Group, req.Cluster, s.group, cluster.ID)

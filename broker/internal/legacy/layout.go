@@ -127,7 +127,7 @@ func newestLayout(own *layout.Report, o *layout.Observed) (*layout.Layout, error
 func CheckNotBehind(l *layout.Layout, reports ...*layout.Report) error {
 	for _, r := range reports {
 		if l != nil && r.ID == l.ID && r.Version > l.Version {
-			return fmt.Errorf("the catalog has lost changes of the layout that node %s has; run raftmq raft recover on the catalog group, and then raftmq cluster adopt", r.Node)
+			return fmt.Errorf("the catalog has lost changes of the layout that node %s has; run raftmq raft recover on the catalog group, which loses what only its other members have stored, and then raftmq cluster adopt", r.Node)
 		}
 	}
 	return nil

@@ -74,7 +74,7 @@ func (t *Cleaner) compact(ctx context.Context, limits Limits, v LogView, due boo
 // warnOfSurvivors logs, once until compaction succeeds again, that retention cannot free the disk.
 func (t *Cleaner) warnOfSurvivors(v *LogView, kept int64) {
 	if !t.warnedSurvivors {
-		t.logger.Warn("old log not removed: the disk is too full for the messages that compacted topics keep; add space or delete a topic",
+		t.logger.Warn("old log not removed: the disk is too full for the messages that compacted topics keep; add space, or delete a topic with its messages",
 			"keptBytes", kept, "log", int64(v.next-v.first))
 	}
 	t.warnedSurvivors = true

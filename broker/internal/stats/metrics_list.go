@@ -40,7 +40,7 @@ var (
 	metricSilent      = gauge("raftmq_raft_silent_members", "Members from which this leader has not heard for 15 seconds.")
 	metricUnfit       = gauge("raftmq_raft_unfit_members", "Members whose slow disk or wrong clock makes them unfit to lead, as this leader sees them.")
 	metricStuck       = gauge("raftmq_raft_stuck_members", "Members that answer this leader's heartbeats but do not accept log entries.")
-	metricMismatched  = gauge("raftmq_raft_mismatched_members", "Peers to which this member could not connect again, because secrets or certificates do not match.")
+	metricMismatched  = gauge("raftmq_raft_mismatched_members", "Peers to which this member could not connect again, because secrets or certificates differ.")
 	metricRefused     = gauge("raftmq_raft_refused_members", "Peers that this member refuses because they run on an old copy of their data directory, or run twice.")
 	metricKeyIndexLag = gauge("raftmq_key_index_lag_entries", "Applied entries that are not yet in the key index.")
 	metricReady       = gauge("raftmq_serving", "1 if the member is ready to serve as leader or follower.")

@@ -96,7 +96,7 @@ const writesToBucket = "it has just written to the bucket"
 
 func stillRuns(group, sign, alternative string) error {
 	return command.Usagef("the restore would replace broker group %s, which is running: %s. Nothing was changed\n"+
-		"to replace it, stop it or add --take-over; %s", command.Plain(group), command.Readable(sign), alternative)
+		"to replace it, stop it or add --take-over, and what it has accepted since the backup is lost; %s", command.Plain(group), command.Readable(sign), alternative)
 }
 
 // signOfLife asks NameServers and members at the same time, and returns what shows that a broker group runs, or "".

@@ -210,7 +210,7 @@ func (o *restoreCommand) checkTakeOver(c *config.Config, file, archive string) e
 		return command.Usagef("--take-over needs a cluster file with a tier block that lacks rehearsal = true. Nothing was changed")
 	case archive != "" && writes && !o.takeOver:
 		return command.Usagef("%s would take over archive %s; the original broker group could then no longer archive, and its disks would fill. Nothing was changed\n"+
-			"to replace the original, add --take-over; for a test, set rehearsal = true in the tier block", file, command.Plain(archive))
+			"for a test, set rehearsal = true in the tier block; to replace the original, add --take-over, and what it has accepted since the backup is lost", file, command.Plain(archive))
 	}
 	return nil
 }

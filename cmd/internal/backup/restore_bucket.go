@@ -341,7 +341,7 @@ func (o *restoreCommand) printNextSteps(cmd *cobra.Command, c *config.Config, re
 
 func warnOfLeftOut(cmd *cobra.Command, groups []string) {
 	for _, name := range groups {
-		fmt.Fprintf(cmd.ErrOrStderr(), "%s was left out; if the cluster is to go on without it, run raftmq cluster retire-group %[1]s --force\n"+
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s was left out; to give up its messages and go on without it, run raftmq cluster retire-group %[1]s --force\n"+
 			"that also deletes its archive and its backup from the bucket, after tier.delete_delay\n", name)
 	}
 }

@@ -33,6 +33,20 @@ func TestEachHealthRuleHasItsAlert(t *testing.T) {
 	}
 }
 
+// An alert has the remedy of one of its health rules, or leaves the choice among them to raftmq doctor.
+func TestAlertsHaveTheRemediesOfTheirHealthRules(t *testing.T) {
+	placeholder := regexp.MustCompile(`\\?\{\w+\\?}`)
+	for _, a := range alerts {
+		hasRemedy := slices.ContainsFunc(health.Rules(), func(r *health.Rule) bool {
+			return r.Alert == a.name && regexp.MustCompile(placeholder.ReplaceAllString(regexp.QuoteMeta(r.Action), ".+")).MatchString(a.next)
+		})
+		needsNone := slices.Contains(alertsOnly, a.name) || strings.Contains(a.next, "raftmq doctor names")
+		if placeholder.MatchString(a.next) || (!hasRemedy && !needsNone) {
+			t.Errorf("%s advises: %s", a.name, a.next)
+		}
+	}
+}
+
 // The series with which TestEachRuleFires makes one alert fire, or none, make the same health rule fire.
 func TestHealthRulesAgreeWithAlerts(t *testing.T) {
 	for _, name := range []string{"", "RaftmqDiskLow", "RaftmqDiskFilling", "RaftmqStorageStalled", "RaftmqBackupOld", "RaftmqFileBackupOld",

@@ -145,7 +145,9 @@ func newTakeOver(env command.Environment) *cobra.Command {
 		Use:   "take-over",
 		Short: "Make a fenced or read-only broker group the owner of its archive",
 		Long: `Make this copy of a broker group the owner of its archive. The copy that owns it now is fenced: it refuses
-sends, and what only it has archived is eventually deleted. Stop that copy first.`,
+sends, and what only it has archived is eventually deleted. Stop that copy first.
+
+This copy does not get the messages that the other has accepted. To fail back with them, use raftmq cluster promote.`,
 		Example: "  raftmq tier take-over --group RaftNode00",
 		Args:    command.Usage(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -153,6 +155,7 @@ sends, and what only it has archived is eventually deleted. Stop that copy first
 			if err != nil {
 				return err
 			}
+			fmt.Fprintln(cmd.ErrOrStderr(), "All messages that only another copy has accepted will be lost. To fail back with them, use raftmq cluster promote instead.")
 			question := fmt.Sprintf("The state of %s is %s. Take over archive %s, and fence any other copy of the broker group?", g.Group, g.State, g.Archive)
 			if err := c.confirmed(cmd, g.Group, question, func(ctx context.Context, leader console.Client) error {
 				return console.TierClient(leader).TakeOverArchive(ctx, g.Group)

@@ -454,6 +454,9 @@ export interface MemberView {
   connections: number;
   consumer_groups: number;
   contradicting?: string[];
+  credential_errors?: {
+    [k: string]: string;
+  };
   damage?: string;
   disk?: string;
   disk_free_bytes?: number;
@@ -603,6 +606,9 @@ export interface Member {
   connections: number;
   consumer_groups: number;
   contradicting?: string[];
+  credential_errors?: {
+    [k: string]: string;
+  };
   damage?: string;
   disk?: string;
   disk_free_bytes?: number;

@@ -128,7 +128,7 @@ func Describe(l *Layout, o *Observed) *Status {
 			m.BytesLeft = o.bytesLeft(g, m.To)
 		}
 		if o.isLost(g) {
-			m.Blocked, m.Waiting = true, noLeader+"; start its members, run raftmq raft recover, or give it up with raftmq cluster retire-group --force"
+			m.Blocked, m.Waiting = true, noLeader+"; start its members; if they are gone for good, raftmq raft recover loses its newest messages, and raftmq cluster retire-group --force all of them"
 		}
 	}
 	return s

@@ -1,15 +1,15 @@
 // Chinese for the health findings, by rule: what is wrong, and what to do. The API returns English, from internal/health/rules.go.
 const checkVotes = "请检查 {node} 和多数节点是否在运行，以及它们能否通过 floating.port 互相连接。";
 const startNode = "请启动 {node}，或检查它的机器和网络。如果该节点无法恢复，请用 raftmq node add 和 raftmq node remove {node} 替换它。";
-const freeDisk = "请释放磁盘空间，或调低 store.retention 并重新加载配置。";
+const freeDisk = "请释放磁盘空间，或让消费者追上进度。如果改为调低 store.retention，更早的消息会丢失，包括未消费的消息。";
 const checkGroup = "请运行 raftmq group lag {consumer} 查看各队列的堆积。增加消费者，或排查消费缓慢、失败的原因。";
 
 export const findingsInChinese: Record<string, [summary: string, action: string] | undefined> = {
   group_down: ["{group} 的所有节点都无响应。", "请启动它的节点，或检查机器和网络。"],
   no_leader: ["{group} 没有 Leader，无法接收消息。", "选举通常只需几秒。如果一直没有恢复，请启动缺失的节点，并检查节点之间的网络。"],
-  node_down_no_quorum: ["{node} 已宕机，{group} 失去多数派，写入已停止。", "请启动 {node}，或检查它的机器和网络。如果多数节点无法恢复，请参阅 raftmq raft recover。"],
+  node_down_no_quorum: ["{node} 已宕机，{group} 失去多数派，写入已停止。", "请启动 {node}，或检查它的机器和网络。如果多数节点无法恢复，请运行 raftmq raft recover；只存储在这些节点上的消息会丢失。"],
   unregistered: ["{node} 是 {group} 的 Leader，但没有在任何 NameServer 上注册，客户端找不到它。", "请检查 namesrv.addrs 中的 NameServer 是否在运行，以及 {node} 能否连接它们。"],
-  split_group: ["{node} 是 {group} 另一份独立副本的 Leader，与 {leader} 所在的副本互不相通。", "请停止独立副本的节点，然后对每个节点运行 raftmq raft rejoin。"],
+  split_group: ["{node} 是 {group} 另一份独立副本的 Leader，与 {leader} 所在的副本互不相通。", "请停止独立副本的节点，然后对每个节点运行 raftmq raft rejoin。只存在于该副本的消息会丢失，除非从该命令移走的目录中抢救出来。"],
   disk_full: ["{node} 的磁盘已满，发送会被拒绝。消费不受影响。", freeDisk],
   member_failed: ["{group} 在 {node} 上的成员已停止，该节点的其他 Broker 组仍在运行。", "如果数据已损坏，请用 raftmq raft rejoin {node} --group {group} 重建该成员。否则请排除故障原因，节点会自动重启该成员。"],
   log_damaged: ["{node} 的日志已损坏，{group} 少了一个副本。", "请检查磁盘，然后用 raftmq raft rejoin {node} 重建该成员。"],
@@ -44,24 +44,24 @@ export const findingsInChinese: Record<string, [summary: string, action: string]
   group_retiring: ["{group} 正在退役，不再接收新消息。", "请用 raftmq cluster retire-group {group} 查看或继续，或加上 --cancel。"],
   resize_waiting: ["{topic} 的队列数调整等待开始，届时将暂停发送。", "请用 raftmq topic resize {topic} 查看，或加上 --cancel。"],
   retirement_waiting: ["{group} 的退役等待开始。", "请用 raftmq cluster retire-group {group} 查看，或加上 --cancel。"],
-  tier_fenced: ["{group} 的归档已属于它的另一份副本。本副本拒绝发送请求。", "请停止两份副本中的一份。如果要继续使用本副本，请运行 raftmq tier take-over --group {group}。"],
+  tier_fenced: ["{group} 的归档已属于它的另一份副本。本副本拒绝发送请求。", "请使用另一份副本，或用 raftmq cluster promote 切回本副本，它会带回另一份副本的消息。如果运行 raftmq tier take-over --group {group}，另一份副本已接收的全部消息都会丢失。"],
   tier_damaged: ["{group} 的归档中有对象损坏或丢失，需要其中消息的消费者无法继续。", "如果日志中仍有这些消息，Leader 会重新上传。否则请放回该对象并运行 raftmq tier verify --group {group}，或用 raftmq tier skip 放弃其中的消息。"],
-  tier_not_configured: ["{group} 使用了对象存储，但 {node} 没有配置。它成为 Leader 后既不能归档，也不能读取已归档的消息。", "请让所有节点使用相同的 tier 配置块和版本。如果要关闭对象存储，请从所有节点删除该配置块，然后运行 raftmq tier off --discard --group {group}。"],
+  tier_not_configured: ["{group} 使用了对象存储，但 {node} 没有配置。它成为 Leader 后既不能归档，也不能读取已归档的消息。", "请让所有节点使用相同的 tier 配置块和版本。如果要关闭对象存储，请从所有节点删除该配置块，然后运行 raftmq tier off --discard --group {group}；只存在于归档中的消息会丢失。"],
   tier_misplaced: ["{node} 使用的存储桶和前缀下没有 {group} 的归档。", "请更正 {node} 的 tier 配置块，或把归档复制到那里。"],
   tier_failing: ["{node} 使用 {group} 的对象存储时出现问题，已持续 {seconds}。", "请运行 raftmq tier status 查看原因，并在 {node} 上运行 raftmq doctor 检查对象存储。"],
   tier_behind: ["{group} 的上传落后了 {seconds}。日志在归档之前不能删除。", "请运行 raftmq tier status。如果没有错误，请调高 tier.upload_rate，或检查到对象存储的网络。"],
-  tier_large: ["{group} 的归档已有 {count} 个区间。每个区间都占用各成员的内存，设计上限为 100,000 个。", "请调高 tier.interval 和 store.boundary_size，缩短最长的保留时间，或增加一个 Broker 组。"],
+  tier_large: ["{group} 的归档已有 {count} 个区间。每个区间都占用各成员的内存，设计上限为 100,000 个。", "请调大 tier.interval 和 store.boundary_size，或增加 Broker 组。如果改为缩短最长的保留时间，更早的消息会丢失。"],
   disk_low: ["{node} 的磁盘即将写满，剩余 {free_bytes}。低于 store.disk_reserve 时发送会被拒绝。", freeDisk],
   disk_filling: ["按当前速度，{node} 的磁盘将在 {seconds_left}后写满。{cost}", freeDisk],
   disk_at_limit: ["{node} 的磁盘已达上限，未消费的消息随时可能被删除。", "请让消费者追上进度，或扩容磁盘。如需改为拒绝发送，请将 store.when_full 设为 refuse 并重新加载配置。"],
   log_held_by_consumer: ["磁盘空间即将耗尽，而 {consumer} 尚未消费主题 {topic} 的消息，{group} 的日志因此无法释放。", "请启动或增加消费者。如需放弃这些消息，请用 raftmq group reset {consumer} --topic {topic} --to last 跳过，或删除该消费者组。"],
   log_held_by_topic: ["磁盘空间即将耗尽，而 {group} 的日志被主题 {topic} 占用，没有消费者组消费它。", "请消费该主题。如需放弃这些消息，请运行 raftmq topic trim {topic} --to last；死信则用 raftmq dlq purge。"],
   log_held: ["磁盘空间即将耗尽，而 {group} 最早的日志因{holder}而保留。", "如果情况持续，请排除原因或扩容磁盘。"],
-  retention_too_long: ["按当前速度，{node} 的磁盘只能容纳 {seconds_left}的消息，短于 store.retention。", "更早的消息会在 store.when_full 允许的范围内被提前删除。请扩容磁盘，或调低 store.retention 并重新加载配置。"],
+  retention_too_long: ["按当前速度，{node} 的磁盘只能容纳 {seconds_left}的消息，短于 store.retention。", "更早的消息会在 store.when_full 允许的范围内被提前删除。请扩容磁盘。如果改为调低 store.retention，超过该时长的未消费消息也会丢失。"],
   certificate_expiring: ["{name}（{role}）的 TLS 证书的到期日为 {date}。此后校验该证书的连接将失败。", "请用 raftmq config certificate 签发新证书并覆盖原文件。如果是 CA，请参阅手册中的 Replace credentials。"],
   backup_old: ["{group} 最近一次备份是在 {hours} 小时前。", "请检查运行 raftmq backup create 的定时任务。"],
   file_backup_old: ["{group} 最近一次备份到文件是在 {hours} 小时前，此后只有持续备份。", "请检查运行 raftmq backup create 的定时任务。如果不再需要备份文件，此警告会在一周后消失。"],
-  no_consumer: ["{consumer} 堆积了 {lag} 条消息，且没有消费者。最早的消息已等待 {seconds}。", "请启动它的消费者；如果不再使用，请删除该消费者组。"],
+  no_consumer: ["{consumer} 堆积了 {lag} 条消息，且没有消费者。最早的消息已等待 {seconds}。", "请启动它的消费者；如果不再使用，请删除该消费者组，它的位点、重试消息和死信会随之丢失。"],
   lag_growing: ["{consumer} 的堆积正在增长：{seconds}内增加了 {growth} 条，达到 {lag} 条。", checkGroup],
   consumer_behind: ["{consumer} 的消费延迟为 {seconds}，堆积 {lag} 条消息。", checkGroup],
   retry_backlog: ["{consumer} 有 {count} 条消息等待重试。最早的消息已等待 {seconds}。", "请启动它的消费者，或排查它们为何不消费重试消息。raftmq group lag {consumer} 会显示重试队列。"],
