@@ -73,7 +73,7 @@ var features = []feature{
 	newFeature(offsets.Feature, func(m *member) offsets.Deps {
 		return offsets.Deps{
 			Replicated: m.Replicated, Config: m.config, Consumers: m.clients.Consumers, InitialOffsets: m.initialOffsets, Committer: m.committer,
-			WakePulls: m.longPolls.Wake, FanOuts: m.fanOuts, Backlog: m.backlog, Workers: m.workers, Auth: m.auth,
+			FanOuts: m.fanOuts, Backlog: m.backlog, Workers: m.workers, Auth: m.auth,
 			Forward: m.forwarder.ToLeader, HasLease: m.self.HasLease,
 		}
 	}),

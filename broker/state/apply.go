@@ -16,9 +16,10 @@ type changes struct {
 	light      []light.Change
 	topics     []string
 	groups     []string
-	settings   bool // some changed
-	access     bool // users or rules changed
-	subscribed bool // a consumer group may have subscribed to a topic
+	outdated   []uint32 // see Options.OnOffsetsOutdated
+	settings   bool     // some changed
+	access     bool     // users or rules changed
+	subscribed bool     // a consumer group may have subscribed to a topic
 	starts     []leaderStart
 	boundary   bool         // the entry applied last holds a boundary
 	retainFrom offset.Index // retention may remove the log before this index; 0 if unchanged
@@ -31,7 +32,7 @@ type leaderStart struct {
 
 func (c *changes) reset() {
 	c.applyCall++
-	c.light = c.light[:0]
+	c.light, c.outdated = c.light[:0], c.outdated[:0]
 	c.settings, c.access, c.subscribed = false, false, false
 	c.advances, c.topics, c.groups, c.starts = c.advances[:0], c.topics[:0], c.groups[:0], c.starts[:0]
 }

@@ -53,7 +53,7 @@ func (m *machine) commitOffsetLocked(c *offsetPayload) {
 	m.offsetMovedLocked(string(c.group), string(c.topic), c.queue, is)
 }
 
-func (m *machine) applyResetOffset(_ entry, payload []byte, r *raftlog.Result) {
+func (m *machine) applyResetOffset(e entry, payload []byte, r *raftlog.Result) {
 	c, ok := decodeResetOffset(payload)
 	if !ok {
 		r.Code = Invalid
@@ -68,6 +68,7 @@ func (m *machine) applyResetOffset(_ entry, payload []byte, r *raftlog.Result) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	c.offset = m.withinQueueLocked(t, c.queue, c.offset)
+	e.out.outdated = append(e.out.outdated, t.ID)
 	generation := uint32(0)
 	if is := offsetsOf(m).find(c.group, c.topic, c.queue); is != nil {
 		generation = is.generation

@@ -90,6 +90,7 @@ func (m *machine) applyDeleteTopic(e entry, payload []byte, r *raftlog.Result) {
 		m.removeRecord(tableRetentions, topicKey(t.ID))
 	}
 	e.out.dropAdvances(t.ID)
+	e.out.outdated = append(e.out.outdated, t.ID)
 	e.out.topics = append(e.out.topics, name)
 }
 

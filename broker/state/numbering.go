@@ -264,6 +264,7 @@ func (m *machine) applyRenumberQueues(e entry, payload []byte, r *raftlog.Result
 	m.shiftConsumersLocked(old, next)
 	lightOf(m).Renumber(step.base)
 	numberingOf(m).Store(next)
+	m.topics.each(func(_ string, t *Topic) { e.out.outdated = append(e.out.outdated, t.ID) })
 	e.out.applyCall++ // no Advance may span two numberings
 }
 

@@ -189,3 +189,26 @@ func TestNoOldOffsetSkipsAMessage(t *testing.T) {
 		}
 	})
 }
+
+func TestOutdatedOffsetsAreReported(t *testing.T) {
+	var reported []uint32
+	m := newMember(t, func(o *Options) { o.OnOffsetsOutdated = func(topics []uint32) { reported = append(reported, topics...) } })
+	want := func(after string, topics ...uint32) {
+		t.Helper()
+		if slices.Sort(reported); !slices.Equal(reported, topics) {
+			t.Errorf("after %s: topics %v, want %v", after, reported, topics)
+		}
+		reported = nil
+	}
+	m.must(AppendFeatureLevel(nil, 8))
+	used, empty := m.createTopic("used", 1).ID, m.createTopic("empty", 1).ID
+	m.fill(consumequeue.Key{Topic: used}, 3)
+	m.must(AppendCommitOffsets(nil, []OffsetCommit{{"g", "used", 0, 2, 0}}))
+	want("sends and a commit")
+	m.must(AppendResetOffset(nil, OffsetCommit{Group: "g", Topic: "used"}))
+	want("a reset", used)
+	m.recoverAfter(time.Hour)
+	want("a recovery", used, empty)
+	m.must(AppendDeleteTopic(nil, "empty"))
+	want("a deletion", empty)
+}

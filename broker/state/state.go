@@ -43,6 +43,9 @@ type Options struct {
 	// OnTopics and OnGroups are called on the Apply goroutine after the table changed, with the changed names.
 	OnTopics func(names []string)
 	OnGroups func(names []string)
+	// OnOffsetsOutdated is called on the Apply goroutine with the ids of topics in which the offsets that consumers hold
+	// may no longer apply, after a reset, a renumbering or the deletion of the topic. It must not keep topics.
+	OnOffsetsOutdated func(topics []uint32)
 	// OnSettings is called on the Apply goroutine after settings changed.
 	OnSettings func()
 	// OnAccess is called on the Apply goroutine after users or rules changed.
@@ -187,6 +190,9 @@ func (s *State) tell(c *changes) {
 	}
 	if s.opts.OnGroups != nil && len(c.groups) > 0 {
 		s.opts.OnGroups(c.groups)
+	}
+	if s.opts.OnOffsetsOutdated != nil && len(c.outdated) > 0 {
+		s.opts.OnOffsetsOutdated(c.outdated)
 	}
 	if s.opts.OnSettings != nil && c.settings {
 		s.opts.OnSettings()

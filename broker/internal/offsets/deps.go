@@ -7,7 +7,6 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/registrar"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/settings"
-	"github.com/raftmq/raftmq/consumequeue"
 )
 
 // Deps holds what the handlers of this package need from the member.
@@ -17,7 +16,6 @@ type Deps struct {
 	Consumers      clients.Consumers
 	InitialOffsets *Initial
 	Committer      *Committer
-	WakePulls      func(consumequeue.Key) // makes the long polls of a queue check it again
 	FanOuts        *registrar.FanOuts
 	Backlog        *backlog.View
 	Workers        *rpc.Workers

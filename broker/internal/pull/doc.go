@@ -8,7 +8,10 @@
 // A pull (handle_pull.go) is validated and given its filter (check_pull.go). If the consumer group's offset was reset,
 // the client is sent to the new offset (reset.go). Otherwise messages are read (read_pull.go) into a pooled buffer
 // (buffer_pool.go). A pull at the end of its queue is parked in [LongPolls] (hold.go) until the queue grows, its
-// suspend time ends or leadership changes. A pull that is over quota waits in package quota (quota.go). One that needs
+// suspend time ends (deadline.go) or leadership changes. Until then it is checked again only after an event that may
+// concern it: a change of permissions, an offset reset, or the deletion of its topic.
+//
+// A pull that is over quota waits in package quota (quota.go). One that needs
 // archived messages waits for the object store on a goroutine of its own (archive.go). light.go has what differs for a
 // light queue. The long polls of a lite pull consumer are shortened while it has more queues than threads (turns.go).
 //
@@ -26,6 +29,6 @@
 // # Concurrency
 //
 // A pull of recent messages is served on the reader goroutine of its connection; one that may wait for the disk goes to
-// the workers. A parked pull belongs to one shard of LongPolls, whose goroutine responds to it. A shard's mutex is not
-// held while messages are read.
+// the workers. A parked pull belongs to one shard of LongPolls, whose goroutine responds to it, except that the first
+// shard to notice a deadline responds for all. A shard's mutex is not held while messages are read.
 package pull

@@ -77,6 +77,7 @@ func newPuller(d *Deps) *puller {
 		quotas: d.Quotas, lightQueues: d.LightQueues, host: d.Host, turns: newTurns(2 * int(d.LongPolls.max)), assigners: newAssigners(int(d.LongPolls.max)),
 	}
 	p.longPolls.grown, p.longPolls.look = p.grown, p.look
+	p.longPolls.stale = func() bool { return p.replicas.View().Stale }
 	return p
 }
 
@@ -104,6 +105,7 @@ type pull struct {
 	pinned  bool         // a client redirected to broker id 0 would reach this member again, see isPinned
 	resets  uint32       // the next generation of the group's offset that is a reset after this pull came; 0: not looked up yet
 	turn    *turn        // nil unless a lite pull consumer sent it
+	events  uint64       // LongPolls.events before it was first checked
 	checked atomic.Int64 // units below this queue offset were seen and did not match, by a parked pull
 
 	instance   clients.Puller // who sent it, when it was checked last
@@ -123,7 +125,10 @@ func pullErrorFields(r *rpc.Request) protocol.Fields {
 }
 
 func (p *puller) serve(r *rpc.Request) error {
-	q := &pull{}
+	q := &pull{events: p.longPolls.events.Load()}
+	if err := p.auth.Reauthorize(r); err != nil { // those events may include a revocation since r was admitted
+		return err
+	}
 	if err := q.decode(r); err != nil {
 		return err
 	}
@@ -206,8 +211,8 @@ func (p *puller) first(r *rpc.Request, q *pull) {
 			q.checked.Store(int64(max(q.from, q.held(p.State).Max)))
 		}
 		if r.ParkPoll(p.longPolls.count.Load()+1, p.longPolls.max) {
-			now := time.Now()
-			w := &parked{r: r, pull: q, key: q.key, deadline: now.Add(p.turns.hold(q.turn, wait, now))}
+			now, conn := time.Now(), r.Conn.ID()
+			w := &parked{r: r, pull: q, key: q.key, conn: conn, deadline: p.longPolls.deadline(conn, now, p.turns.hold(q.turn, wait, now))}
 			if w.compact(); p.longPolls.park(w) {
 				return
 			}
@@ -306,10 +311,6 @@ func (p *puller) look(w *parked, why wakeup) (answered bool) {
 			return false
 		}
 	case wakeRecheck:
-		if !q.leads && p.replicas.View().Stale { // other members may have newer messages by now
-			p.answer(w.r, q, homeResult(q))
-			return true
-		}
 		if q.light != nil && !p.grown(w) {
 			return false
 		}

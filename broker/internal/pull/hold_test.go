@@ -47,7 +47,7 @@ func newHoldBench(t *testing.T, max int) *holdBench {
 		return true
 	}
 	b.hold = NewLongPolls(max)
-	b.hold.grown, b.hold.look = grown, look
+	b.hold.grown, b.hold.look, b.hold.stale = grown, look, func() bool { return false }
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() {
@@ -185,4 +185,80 @@ func TestParkedPullsAreBounded(t *testing.T) {
 			t.Errorf("%d parked after their deadlines", b.hold.Count())
 		}
 	})
+}
+
+func (b *holdBench) wantLooks(t *testing.T, when string, want int) {
+	t.Helper()
+	synctest.Wait()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.looks != want {
+		t.Errorf("%s: %d looks, want %d", when, b.looks, want)
+	}
+	b.looks = 0
+}
+
+func TestParkedPullIsLookedAtOnlyAfterAnEvent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const pulls = 100
+		b := newHoldBench(t, 2*pulls)
+		for queue := range int32(pulls) {
+			b.park(queue, time.Minute)
+		}
+		time.Sleep(30 * time.Second)
+		b.wantLooks(t, "while nothing happens", 0)
+		b.hold.Recheck([]uint32{2})
+		b.wantLooks(t, "after an event of another topic", 0)
+		b.hold.Recheck([]uint32{2, 1, 1})
+		b.wantLooks(t, "after an event of their topic", pulls)
+		b.hold.RecheckAll()
+		b.wantLooks(t, "after an event of all topics", pulls)
+		b.park(0, time.Minute) // with the count of events from the start
+		b.wantLooks(t, "after an event between the check and the parking", 1)
+		time.Sleep(29 * time.Second)
+		b.wantLooks(t, "after the events", 0)
+		time.Sleep(time.Second)
+		b.wantLooks(t, "at the deadline", pulls)
+	})
+}
+
+func TestEventDuringALookIsNotMissed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newHoldBench(t, 1)
+		b.refuse = true
+		look := b.hold.look
+		b.hold.look = func(p *parked, why wakeup) bool {
+			if why == wakeAppend {
+				b.hold.RecheckAll()
+			}
+			return look(p, why)
+		}
+		b.park(1, time.Minute)
+		b.append(1, 1)
+		b.wantLooks(t, "after an append and an event", 2)
+	})
+}
+
+func TestDeadlinesOfAConnectionCoincide(t *testing.T) {
+	h, all := NewLongPolls(1), map[time.Duration]bool{}
+	for conn := range uint64(100) {
+		own := map[time.Duration]bool{}
+		for arrival := time.Duration(0); arrival < deadlineGrain; arrival += 7 * time.Millisecond {
+			now := h.created.Add(arrival)
+			if lasts := h.deadline(conn, now, time.Second).Sub(now); lasts != time.Second {
+				t.Fatalf("a poll of 1s lasts %v", lasts)
+			}
+			end := h.deadline(conn, now, 15*time.Second)
+			if late := end.Sub(now) - 15*time.Second; late < 0 || late >= deadlineGrain {
+				t.Fatalf("a long poll ends %v late", late)
+			}
+			own[end.Sub(h.created)], all[end.Sub(h.created)%deadlineGrain] = true, true
+		}
+		if len(own) > 2 {
+			t.Errorf("connection %d has %d deadlines", conn, len(own))
+		}
+	}
+	if len(all) != deadlinePhases {
+		t.Errorf("the connections have %d phases", len(all))
+	}
 }

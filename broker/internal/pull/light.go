@@ -40,7 +40,8 @@ func (h *LongPolls) LightChanged(changes []light.Change) {
 	}
 	for i := range changes {
 		if changes[i].Kind == light.Appended {
-			h.Wake(lightKey(changes[i].Queue))
+			k := lightKey(changes[i].Queue)
+			h.shard(k).touch(k)
 		}
 	}
 }
