@@ -11,6 +11,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -112,7 +113,9 @@ func (s *Sampler) sampleConsumers(m *member, all []backlog.GroupSurvey) []Consum
 	for _, group := range m.State.GroupsWithInstanceRows() {
 		maySkip[group] = true
 	}
+	var pace wait.Pacer
 	for _, g := range all {
+		pace.Step()
 		c, former := ConsumerSample{Name: g.Name, LastDeadLetter: s.deadLetters[g.Name].at}, consumers.former()
 		s.progress = s.progress[:0]
 		s.addProgress(&c, m, g, lags)
@@ -127,6 +130,7 @@ func (s *Sampler) sampleConsumers(m *member, all []backlog.GroupSurvey) []Consum
 		consumers.add(c, c.repeats(&former))
 	}
 	s.lags = lags
+	m.lagMonitor.Share(lags)
 	return consumers.list()
 }
 

@@ -179,10 +179,10 @@ func TestHistorySurvivesARestart(t *testing.T) {
 			running.Wait()
 			return h.recorders[leading().Name]
 		}
-		run(2*time.Minute + 2*time.Second)
-		time.Sleep(3*time.Minute - 2*time.Second)
+		run(2*time.Minute + 2*history.Interval)
+		time.Sleep(3*time.Minute - 2*history.Interval)
 		hour, _ := history.RangeNamed("1h")
-		in := run(time.Minute+2*time.Second).Topic("t", hour, time.Now()).Values["in"]
+		in := run(time.Minute+2*history.Interval).Topic("t", hour, time.Now()).Values["in"]
 		if got, want := fmt.Sprint(in[hour.Points-8:]), "[NaN 10 10 10 NaN NaN 10 10]"; got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
@@ -211,6 +211,15 @@ func TestUsageOfOtherMembers(t *testing.T) {
 			return usage["n0"].DiskTotal > 0 && usage["n1"].DiskTotal == tt.want && slices.Contains(members, "n1")
 		})
 		port.Close()
+	}
+}
+
+func TestUsageOfOneBrokerGroup(t *testing.T) {
+	s := withSteadySampler(leading(), Options{Gatherer: prometheus.NewRegistry()})
+	for query, want := range map[string]int{"": 1, "?group=" + leading().Name: 1, "?group=other": 0} {
+		if code, body := get(t, s.Handler(), usagePath+query); code != http.StatusOK || strings.Count(body, `"node"`) != want {
+			t.Errorf("%q: %d %s", query, code, body)
+		}
 	}
 }
 

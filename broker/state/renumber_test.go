@@ -192,7 +192,9 @@ func TestNoOldOffsetSkipsAMessage(t *testing.T) {
 
 func TestOutdatedOffsetsAreReported(t *testing.T) {
 	var reported []uint32
-	m := newMember(t, func(o *Options) { o.OnOffsetsOutdated = func(topics []uint32) { reported = append(reported, topics...) } })
+	m := newMember(t, func(o *Options) {
+		o.OnOffsetsOutdated = func(topics []uint32) { reported = append(reported, topics...) }
+	})
 	want := func(after string, topics ...uint32) {
 		t.Helper()
 		if slices.Sort(reported); !slices.Equal(reported, topics) {

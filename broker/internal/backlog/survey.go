@@ -11,6 +11,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/subscription"
+	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
@@ -21,6 +22,8 @@ type Survey struct {
 	Topics []TopicSurvey // sorted by name
 	Groups []GroupSurvey // sorted by name
 	mark   state.Mark
+
+	topicVersion state.DataVersion
 
 	openOnce sync.Once
 	open     openTopics // while no broadcasting consumer is connected
@@ -69,11 +72,13 @@ func (v *View) Survey() *Survey {
 	if changes.Until == last.mark && v.surveyor.last != nil {
 		return last
 	}
-	all, _ := v.state.Topics()
+	all, topicVersion := v.state.Topics()
 	groups, _ := v.state.Groups()
-	next := &Survey{Topics: make([]TopicSurvey, len(all)), Groups: make([]GroupSurvey, len(groups)), mark: changes.Until}
+	next := &Survey{Topics: make([]TopicSurvey, len(all)), Groups: make([]GroupSurvey, len(groups)), mark: changes.Until, topicVersion: topicVersion}
 	oldTopics, oldGroups := last.Topics, last.Groups
+	var pace wait.Pacer
 	for i, t := range all {
+		pace.Step()
 		for len(oldTopics) > 0 && oldTopics[0].Topic != t && oldTopics[0].Name < t.Name {
 			oldTopics = oldTopics[1:]
 		}
@@ -84,10 +89,14 @@ func (v *View) Survey() *Survey {
 		}
 	}
 	isStale := func(r Reading) bool {
-		t := v.state.Topic(r.name)
+		t := r.Topic
+		if topicVersion != last.topicVersion {
+			t = v.state.Topic(r.name)
+		}
 		return t != r.Topic || (t != nil && changes.Topic(t.ID))
 	}
 	for i, g := range groups {
+		pace.Step()
 		for len(oldGroups) > 0 && oldGroups[0].Group != g && oldGroups[0].Name < g.Name {
 			oldGroups = oldGroups[1:]
 		}
@@ -223,9 +232,9 @@ func (v *View) findOpen(s *Survey, broadcasting map[string]string) openTopics {
 	return open
 }
 
-// surveyedUnread is unreadQueues for reports. It looks only at the open topics.
+// surveyedUnread is unreadQueues for reports. It looks only at the open topics, and pauses in between.
 func (v *View) surveyedUnread(yield func(*state.Topic, []span) bool) {
-	s, broadcasting := v.Survey(), v.broadcasters()
+	s, broadcasting := v.Survey(), v.consumers.Broadcasters()
 	var open openTopics
 	if len(broadcasting) > 0 {
 		open = v.findOpen(s, broadcasting)
@@ -234,7 +243,14 @@ func (v *View) surveyedUnread(yield func(*state.Topic, []span) bool) {
 		open = s.open
 	}
 	if len(open.topics) > 0 {
-		subscribers := v.subscribersAmong(open.groups, func(topic string) bool { return open.isOpen[topic] })
-		v.unreadIn(open.topics, readersOf(subscribers, broadcasting), yield)
+		var pace wait.Pacer
+		subscribers := v.subscribersAmong(open.groups, func(topic string) bool {
+			pace.Step()
+			return open.isOpen[topic]
+		})
+		v.unreadIn(open.topics, readersOf(subscribers, broadcasting), func(t *state.Topic, spans []span) bool {
+			pace.Step()
+			return yield(t, spans)
+		})
 	}
 }

@@ -19,7 +19,6 @@ import (
 	"github.com/raftmq/raftmq/internal/loss"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/message"
-	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // An unread message that was found is reported again for reuseFactor times as long as the search took, at most
@@ -32,7 +31,7 @@ const (
 // Consumers is what a View needs to know of the connected consumers; see clients.Consumers.
 type Consumers interface {
 	Has(group string) bool
-	Subscriptions() []protocol.ConsumerData
+	Broadcasters() map[string]string
 	Subscription(group, topic string) clients.GroupSubscription
 	Usage(group string) (clients.Usage, bool)
 	AllHaveUnsubscribed(group, topic string) bool
@@ -192,7 +191,9 @@ type readers struct {
 	broadcasting string // one of those that are connected
 }
 
-func (v *View) readers() map[string]readers { return readersOf(v.Subscribers(), v.broadcasters()) }
+func (v *View) readers() map[string]readers {
+	return readersOf(v.Subscribers(), v.consumers.Broadcasters())
+}
 
 func readersOf(subscribers map[string][]string, broadcasters map[string]string) map[string]readers {
 	all := map[string]readers{}
@@ -201,20 +202,6 @@ func readersOf(subscribers map[string][]string, broadcasters map[string]string) 
 	}
 	for topic, group := range broadcasters {
 		all[topic] = readers{subscribed: subscribers[topic], broadcasting: group}
-	}
-	return all
-}
-
-// broadcasters returns, by topic, one of the broadcasting consumer groups that are connected.
-func (v *View) broadcasters() map[string]string {
-	all := map[string]string{}
-	for _, c := range v.consumers.Subscriptions() {
-		if c.MessageModel != clients.ModelBroadcasting {
-			continue
-		}
-		for _, s := range c.SubscriptionDataSet {
-			all[s.Topic] = max(all[s.Topic], c.GroupName)
-		}
 	}
 	return all
 }

@@ -86,6 +86,8 @@ type table struct {
 	groups        map[uint64]*groupsOf // by connection
 	remote        map[remoteKey]*remoteConn
 	reportStreams map[uint64]reportStream // by stream id
+	revisions     uint64                  // the highest Consumers.Revision
+	noExpiryUntil time.Time               // on clock; no client expires before then
 }
 
 // groupsOf are the groups that a connection belongs to.
@@ -338,9 +340,21 @@ func (c *Registry) expire() {
 	now := c.clock.Now()
 	c.closeIdleStreams(now)
 	c.mu.Lock()
+	if now.Before(c.noExpiryUntil) {
+		c.mu.Unlock()
+		return
+	}
+	c.noExpiryUntil = now.Add(min(ReconnectGrace, clientExpiry)) // for connections that are lost or join from now on
+	hasExpired := func(ch *Client) bool {
+		at, expires := ch.expiry()
+		if expires && at.Before(c.noExpiryUntil) {
+			c.noExpiryUntil = at
+		}
+		return expires && now.After(at)
+	}
 	for group, g := range c.producers {
 		for conn, ch := range g.channels {
-			if ch.expired(now) {
+			if hasExpired(ch) {
 				expired[conn] = true
 				c.leaveProducersLocked(conn, group)
 			}
@@ -348,7 +362,7 @@ func (c *Registry) expire() {
 	}
 	for group, g := range c.consumers {
 		for conn, ch := range g.channels {
-			if ch.expired(now) {
+			if hasExpired(ch) {
 				expired[conn] = true
 				notices = append(notices, c.leaveConsumersLocked(conn, group)...)
 			}
@@ -366,13 +380,13 @@ func (c *Registry) expire() {
 	c.send(notices)
 }
 
-// expired reports whether the client should be removed. A remote client does not expire here unless its connection was lost: its own member reports when
+// expiry returns when the client should be removed. A remote client does not expire here unless its connection was lost: its own member reports when
 // it does.
-func (ch *Client) expired(now time.Time) bool {
+func (ch *Client) expiry() (at time.Time, expires bool) {
 	if !ch.lostAt.IsZero() {
-		return now.Sub(ch.lostAt) > ReconnectGrace
+		return ch.lostAt.Add(ReconnectGrace), true
 	}
-	return !ch.IsRemote() && now.Sub(ch.lastSeen) > clientExpiry
+	return ch.lastSeen.Add(clientExpiry), !ch.IsRemote()
 }
 
 // notice is a NOTIFY_CONSUMER_IDS_CHANGED to send once the lock is released.

@@ -395,3 +395,30 @@ func TestConsumerOutlastsAMoveOfItsAddress(t *testing.T) {
 		}
 	})
 }
+
+func TestRevisionChangesWithTheConsumers(t *testing.T) {
+	c, a, b := newTestClients(), newPeer(t).channel("a"), newPeer(t).channel("b")
+	broadcasting := subscribed("g", 1, "T")
+	broadcasting.ConsumerDataSet[0].MessageModel = ModelBroadcasting
+	seen := map[uint64]bool{0: true}
+	for _, step := range []struct {
+		name  string
+		do    func()
+		isNew bool
+	}{
+		{"a consumer joins", func() { c.Heartbeat(a, subscribed("g", 1, "T", "U")) }, true},
+		{"it repeats its heartbeat", func() { c.Heartbeat(a, subscribed("g", 1, "T", "U")) }, false},
+		{"it drops a topic", func() { c.Heartbeat(a, subscribed("g", 1, "T")) }, true},
+		{"it broadcasts", func() { c.Heartbeat(a, broadcasting) }, true},
+		{"another joins", func() { c.Heartbeat(b, broadcasting) }, true},
+		{"the first leaves", func() { c.ConnectionClosed(a.Conn.ID()) }, true},
+		{"the last is replaced", func() { c.ConnectionClosed(b.Conn.ID()); c.Heartbeat(a, broadcasting) }, true},
+	} {
+		step.do()
+		revision := c.Consumers.Revision("g")
+		if seen[revision] == step.isNew {
+			t.Errorf("%s: revision %d after %v", step.name, revision, seen)
+		}
+		seen[revision] = true
+	}
+}

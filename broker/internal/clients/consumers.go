@@ -28,6 +28,7 @@ type consumerGroup struct {
 	described     bool                       // one had subscriptions; false on a member that restarted until clients with fingerprints tell them again
 	interned      []*Subscription            // the latest subscriptions of one client, shared by those that have the same
 	variants      map[string][]Variant       // by topic; the cache of variantsOf
+	revision      uint64                     // see Consumers.Revision; 0 until that is called after a change
 	unregistered  []string                   // the latest client ids that have unregistered and not joined again
 }
 
@@ -55,12 +56,15 @@ const ModelBroadcasting = "BROADCASTING"
 
 func (g *consumerGroup) broadcasts() bool { return g.messageModel == ModelBroadcasting }
 
+// invalidate drops what was derived from the connections and their subscriptions.
+func (g *consumerGroup) invalidate() { g.variants, g.revision = nil, 0 }
+
 // join adds or refreshes a channel and reports whether it is new or has declared something new.
 func (g *consumerGroup) join(ch Client) (changed bool) {
 	g.unregistered = slices.DeleteFunc(g.unregistered, func(id string) bool { return id == ch.ClientID })
 	known := g.channels[ch.Conn.ID()]
 	if changed = known == nil || !known.equal(&ch.declared); changed {
-		g.variants = nil
+		g.invalidate()
 	}
 	if known.update(&ch) {
 		return changed
@@ -118,7 +122,8 @@ func (g *consumerGroup) maxSubVersion() (version int64) {
 
 // add adds a connection that is not yet in the group.
 func (g *consumerGroup) add(ch *Client) {
-	g.channels[ch.Conn.ID()], g.variants = ch, nil
+	g.channels[ch.Conn.ID()] = ch
+	g.invalidate()
 	if ch.IsRemote() && ch.Conn.RemoteAddr().IsValid() {
 		if g.remoteByAddr == nil {
 			g.remoteByAddr = map[netip.AddrPort]*Client{}
@@ -135,7 +140,7 @@ func (g *consumerGroup) remove(conn uint64) *Client {
 		return nil
 	}
 	delete(g.channels, conn)
-	if g.variants = nil; g.remoteByAddr[ch.Conn.RemoteAddr()] == ch {
+	if g.invalidate(); g.remoteByAddr[ch.Conn.RemoteAddr()] == ch {
 		delete(g.remoteByAddr, ch.Conn.RemoteAddr())
 	}
 	rest := slices.DeleteFunc(g.clients[ch.ClientID], func(other *Client) bool { return other == ch })

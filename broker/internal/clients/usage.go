@@ -88,3 +88,35 @@ func (c Consumers) UsesOffsets(group, topic string) bool {
 	u, _ := c.Usage(group)
 	return u.UsesOffsets(topic)
 }
+
+// Revision returns a number that changes whenever a connection joins or leaves a consumer group, or declares other
+// subscriptions. It is 0 while the consumer group has no connection.
+func (c Consumers) Revision(group string) uint64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	g := c.consumers[group]
+	if g == nil {
+		return 0
+	}
+	if g.revision == 0 {
+		c.revisions++
+		g.revision = c.revisions
+	}
+	return g.revision
+}
+
+// Broadcasters returns, by topic, one of the broadcasting consumer groups that are connected.
+func (c Consumers) Broadcasters() map[string]string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	all := map[string]string{}
+	for _, g := range c.consumers {
+		if !g.broadcasts() {
+			continue
+		}
+		for topic := range g.subscriptions {
+			all[topic] = max(all[topic], g.name)
+		}
+	}
+	return all
+}

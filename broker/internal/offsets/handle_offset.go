@@ -105,6 +105,7 @@ func (h *offsetHandler) update(r *rpc.Request) error {
 	if r.IsOneway() {
 		h.committer.Add(c, r)
 		r.Succeed(nil, nil)
+		r.Recycle() // the committer keeps nothing of it
 		return nil
 	}
 	if h.committer.Guard.predatesReset(c, r, true) {

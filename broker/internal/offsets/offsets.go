@@ -144,8 +144,13 @@ func (cm *Committer) Add(c state.OffsetCommit, r *rpc.Request) {
 	route := commitRoute{r.Conn.ID(), r.Client, term}
 	late := r.Forwarded && (!r.Client.IsValid() || cm.routes[k] != route) || cm.isPopped(c)
 	if valid := cm.prepareLocked(&c); !cm.Guard.predatesReset(c, r, false) && valid && !(late && cm.lowersLocked(c)) {
-		cm.pending[k] = pendingCommit{c, term, cm.billOf(c, r)}
-		cm.added.Ring()
+		if term != 0 && cm.isStoredLocked(c) { // as with most commits: consumers repeat those of idle queues
+			delete(cm.pending, k)
+			cm.keepClockLocked()
+		} else {
+			cm.pending[k] = pendingCommit{c, term, cm.billOf(c, r)}
+			cm.added.Ring()
+		}
 		cm.Guard.noteBuffered(c)
 		if r.Forwarded {
 			cm.routes[k] = route

@@ -3,6 +3,7 @@ package offsets
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -93,8 +94,13 @@ type sweeps struct {
 	// What the last addEnded saw.
 	mark         state.Mark
 	groupVersion state.DataVersion
-	active       map[string]bool // the consumer groups with an active subscription
+	// revisions has the clients.Consumers.Revision at which each consumer group needed no note, or unsettled. It omits
+	// those at revision 0.
+	revisions map[string]uint64
 }
+
+// unsettled stands for the revision of a consumer group that may need a note even if its clients stay the same.
+const unsettled = math.MaxUint64
 
 // unwantedTopic is a subscription whose offsets none of the connected consumers uses.
 type unwantedTopic struct {
@@ -103,7 +109,7 @@ type unwantedTopic struct {
 }
 
 // addEnded adds the notes for the subscriptions and filters whose consumers have left. It skips the consumer groups
-// that still have neither clients nor an active subscription.
+// whose records agreed with their clients, until either changes.
 func (t *sweeps) addEnded(to *commands) {
 	unwanted := map[unwantedTopic]time.Time{}
 	hasLasted := func(rec subscription.Record) bool {
@@ -111,10 +117,16 @@ func (t *sweeps) addEnded(to *commands) {
 		unwanted[k] = cmp.Or(t.unwanted[k], time.Now())
 		return time.Since(unwanted[k]) >= abandonAfter
 	}
-	changes, active := t.State.ChangesSince(t.mark), map[string]bool{}
+	changes, revisions := t.State.ChangesSince(t.mark), make(map[string]uint64, len(t.revisions))
 	groups, version := t.State.Groups()
+	var pace wait.Pacer
 	for _, g := range groups {
-		if isUnchanged := version == t.groupVersion && !changes.Group(g.Name); isUnchanged && !t.active[g.Name] && !t.consumers.Has(g.Name) {
+		pace.Step()
+		revision := t.consumers.Revision(g.Name)
+		if revision != 0 {
+			revisions[g.Name] = revision
+		}
+		if version == t.groupVersion && !changes.Group(g.Name) && revision == t.revisions[g.Name] {
 			continue
 		}
 		var records []subscription.Record // read first: the consumers that they describe are then in usage, or gone
@@ -125,10 +137,10 @@ func (t *sweeps) addEnded(to *commands) {
 		}
 		usage, complete := t.consumers.Usage(g.Name)
 		for _, rec := range records {
-			if rec.Status == subscription.Active {
-				active[g.Name] = true
-			}
 			live, isLive := usage[rec.Topic]
+			if !complete || !isSettled(rec, live, revision != 0) {
+				revisions[g.Name] = unsettled
+			}
 			note := subscription.Record{Group: g.Name, Topic: rec.Topic, LastUsed: rec.LastUsed}
 			switch {
 			case !complete, rec.LastUsed < t.predecessor && time.Since(t.began) < reconnectTime:
@@ -151,7 +163,15 @@ func (t *sweeps) addEnded(to *commands) {
 			}
 		}
 	}
-	t.unwanted, t.mark, t.groupVersion, t.active = unwanted, changes.Until, version, active
+	t.unwanted, t.mark, t.groupVersion, t.revisions = unwanted, changes.Until, version, revisions
+}
+
+// isSettled reports whether time alone cannot make rec need a note. live is what the connected consumers say of its topic.
+func isSettled(rec, live subscription.Record, hasClients bool) bool {
+	if rec.Status == subscription.Active {
+		return hasClients && live.Status == subscription.Active && !hasShrunk(rec, live) && live.Broadcast == rec.Broadcast
+	}
+	return rec.Status != subscription.Idle || !hasClients
 }
 
 // hasShrunk reports whether the last consumer with one of the filters of rec is gone.
@@ -162,7 +182,9 @@ func hasShrunk(rec, live subscription.Record) bool {
 // addMissed begins the subscriptions whose heartbeats have reached only other broker groups, so that their lag shows.
 // Pull consumers have none before they choose an offset, and expectChoice must see that they were missed.
 func (t *sweeps) addMissed(to *commands) {
+	var pace wait.Pacer
 	for _, rec := range t.State.CatalogCopy().Records(catalogserver.KindSubscription) {
+		pace.Step()
 		topic, group, _ := strings.Cut(rec.Name, "/")
 		if to.isFull() || t.State.Subscribed(group, topic) || t.State.Group(group) == nil {
 			continue

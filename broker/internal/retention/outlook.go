@@ -19,6 +19,10 @@ import (
 // searchPauseFactor keeps the search for the oldest unread message below one percent of the time.
 const searchPauseFactor = 100
 
+// searchTopicsPerSecond spaces those searches by a second for so many topics, up to holderInterval, however many
+// charts, peers and scrapes ask for the result.
+const searchTopicsPerSecond = 200
+
 // The present rate is that of at least the last rateWindow. A new log is judged from rateWindowMin on.
 const (
 	rateWindow    = time.Hour
@@ -106,7 +110,8 @@ func (f *Forecaster) neededFrom(archive *state.Archive) (from offset.Physical) {
 	} else if err == nil {
 		found.neededFrom = math.MaxInt64
 	}
-	found.validUntil = time.Now().Add(min(searchPauseFactor*time.Since(began), time.Minute))
+	pause := min(time.Duration(f.State.TopicCount()/searchTopicsPerSecond)*time.Second, holderInterval)
+	found.validUntil = time.Now().Add(min(max(searchPauseFactor*time.Since(began), pause), time.Minute))
 	f.last.Store(&found)
 	return found.neededFrom
 }

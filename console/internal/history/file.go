@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/raftmq/raftmq/internal/vfs"
+	"github.com/raftmq/raftmq/internal/wait"
 )
 
 // The file is a gzip stream, whose checksum detects corruption. All numbers are little-endian. It holds fileMagic,
@@ -66,7 +67,9 @@ func (st *store) encode(to io.Writer) error {
 	le := binary.LittleEndian
 	b := le.AppendUint64([]byte(fileMagic), uint64(st.lossyUntil))
 	z.Write(b) // Close returns the first error of any write
+	var pace wait.Pacer
 	for k, s := range st.series {
+		pace.Step()
 		b = append(le.AppendUint16(append(b[:0], byte(k.kind)), uint16(len(k.name))), k.name...)
 		b = le.AppendUint64(le.AppendUint64(b, uint64(s.updated)), uint64(s.active))
 		b = le.AppendUint64(b, s.topicID)

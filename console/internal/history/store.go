@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker"
+	"github.com/raftmq/raftmq/internal/wait"
 )
 
 const (
@@ -118,6 +119,14 @@ type series struct {
 	topicID uint64                     // of a topic's series; 0 if unknown
 	counts  [len(ranges)][width]uint16 // the number of samples in the newest point of each range
 	points  [len(ranges)]runs
+}
+
+func (s *series) clone() *series {
+	c := *s
+	for tier := range c.points {
+		c.points[tier].all = slices.Clone(c.points[tier].all)
+	}
+	return &c
 }
 
 // each yields the known points of a range with their slots, oldest first.
@@ -236,12 +245,17 @@ func (st *store) recordTraffic(unix int64, t traffic) {
 			evictable = append(evictable, k)
 		}
 	}
+	var pace wait.Pacer // only readers of charts wait for the mutex
+	var past *series    // of each new series
 	for k := range t.rows {
+		pace.Step()
 		if st.series[k] != nil {
 			continue
 		}
 		if last := len(evictable) - 1; st.tracked >= TrackedMax && last >= 0 {
-			st.lossyUntil = max(st.lossyUntil, st.series[evictable[last]].active)
+			if active := st.series[evictable[last]].active; active > st.lossyUntil {
+				st.lossyUntil, past = active, nil
+			}
 			st.drop(evictable[last])
 			evictable = evictable[:last]
 		}
@@ -249,12 +263,15 @@ func (st *store) recordTraffic(unix int64, t traffic) {
 			st.lossyUntil = unix
 			continue
 		}
-		st.series[k] = st.idleSeries()
+		if past == nil {
+			past = st.idleSeries()
+		}
+		st.series[k] = past.clone()
 		st.series[k].topicID = t.topicIDs[k]
 		st.tracked++
 	}
 	for k, s := range st.series {
-		if k.isLimited() {
+		if pace.Step(); k.isLimited() {
 			s.addSince(unix, cmp.Or(t.rows[k], t.idle), &trafficColumns)
 		}
 	}
