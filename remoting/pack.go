@@ -22,7 +22,15 @@ func (r *Request) Pack() {
 	for _, f := range r.Ext {
 		text = appendText(appendText(text, f.Key), f.Value)
 	}
-	r.packed, r.Ext, r.Remark = string(text), nil, strings.Clone(r.Remark)
+	r.packed, r.Remark = string(text), strings.Clone(r.Remark)
+	r.DropFields()
+}
+
+// DropFields empties Ext and lets another request use its memory. Only the one who may answer the request calls it.
+func (r *Request) DropFields() {
+	if r.Ext = nil; r.room == nil {
+		return
+	}
 	*r.room = fieldRoom{}
 	fieldRooms.Put(r.room)
 	r.room = nil

@@ -2,6 +2,7 @@ package remoting
 
 import (
 	"net"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -54,8 +55,20 @@ func (s *idleState) rouse() bool {
 // wake starts a reader if the connection is resting.
 func (s *idleState) wake() {
 	if s.rouse() {
-		go s.conn.read()
+		go func() {
+			growStack()
+			s.conn.read()
+		}()
 	}
+}
+
+// growStack gives a new goroutine the 8 KiB of stack that a handler needs. Growing costs least while the stack is empty,
+// because the runtime has to adjust every frame on it.
+//
+//go:noinline
+func growStack() {
+	var frame [4 << 10]byte
+	runtime.KeepAlive(&frame)
 }
 
 // idleAt returns when a resting connection will have been without traffic for limit.

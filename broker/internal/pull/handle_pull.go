@@ -491,7 +491,12 @@ func (p *puller) reply(r *rpc.Request, q *pull, res pullResult) {
 		{Key: "groupSysFlag", Value: strconv.Itoa(int(groupFlag(q.group)))},
 	}
 	p.turns.answer(q.turn, time.Now())
-	r.Reply(&remoting.Command{Code: code, Remark: res.status.remark, Ext: fields, Body: res.body, Written: func() { p.buffers.put(res.body) }})
+	resp := remoting.Command{Code: code, Remark: res.status.remark, Ext: fields, Body: res.body}
+	if body := res.body; body != nil {
+		resp.Written = func() { p.buffers.put(body) }
+	}
+	r.DropFields()
+	r.Reply(&resp)
 }
 
 // suggest is the broker id to pull from next (design D22). On a follower what was not read slowly goes back to the leader.

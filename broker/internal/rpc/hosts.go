@@ -23,7 +23,7 @@ type HostMap map[netip.AddrPort]netip.AddrPort
 func (r *Request) Reply(resp *remoting.Command) {
 	if r.Hosts != nil && resp.Code == protocol.Success {
 		if rewrite := r.Rule.RewriteHosts; rewrite != nil {
-			resp = rewrite(r.Hosts, resp)
+			resp = rewrite(r.Hosts, new(*resp)) // a copy, so that other responses stay on the stack
 		}
 	}
 	if r.OnResponse != nil && !r.Answered() {
