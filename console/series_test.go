@@ -21,6 +21,7 @@ import (
 	"github.com/raftmq/raftmq/console/internal/history"
 	"github.com/raftmq/raftmq/internal/health"
 	"github.com/raftmq/raftmq/internal/vfs"
+	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -179,10 +180,11 @@ func TestHistorySurvivesARestart(t *testing.T) {
 			running.Wait()
 			return h.recorders[leading().Name]
 		}
-		run(2*time.Minute + 2*history.Interval)
-		time.Sleep(3*time.Minute - 2*history.Interval)
+		time.Sleep(wait.UntilPhase(time.Now(), history.Interval, wait.Phase(leading().Node, leading().Name)))
+		run(2*time.Minute + 2*time.Second)
+		time.Sleep(3*time.Minute - 2*time.Second)
 		hour, _ := history.RangeNamed("1h")
-		in := run(time.Minute+2*history.Interval).Topic("t", hour, time.Now()).Values["in"]
+		in := run(time.Minute+2*time.Second).Topic("t", hour, time.Now()).Values["in"]
 		if got, want := fmt.Sprint(in[hour.Points-8:]), "[NaN 10 10 10 NaN NaN 10 10]"; got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}

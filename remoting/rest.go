@@ -62,7 +62,7 @@ func (s *idleState) wake() {
 	}
 }
 
-// growStack gives a new goroutine the 8 KiB of stack that a handler needs. Growing costs least while the stack is empty,
+// growStack gives a new goroutine the 8 KiB of stack that a handler needs. Growing costs least on an empty stack,
 // because the runtime has to adjust every frame on it.
 //
 //go:noinline

@@ -166,7 +166,7 @@ func (t *sweeps) addEnded(to *commands) {
 	t.unwanted, t.mark, t.groupVersion, t.revisions = unwanted, changes.Until, version, revisions
 }
 
-// isSettled reports whether time alone cannot make rec need a note. live is what the connected consumers say of its topic.
+// isSettled reports whether time alone cannot make rec need a note. live is what the consumers say of its topic.
 func isSettled(rec, live subscription.Record, hasClients bool) bool {
 	if rec.Status == subscription.Active {
 		return hasClients && live.Status == subscription.Active && !hasShrunk(rec, live) && live.Broadcast == rec.Broadcast

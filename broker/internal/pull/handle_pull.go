@@ -211,8 +211,8 @@ func (p *puller) first(r *rpc.Request, q *pull) {
 			q.checked.Store(int64(max(q.from, q.held(p.State).Max)))
 		}
 		if r.ParkPoll(p.longPolls.count.Load()+1, p.longPolls.max) {
-			now, conn := time.Now(), r.Conn.ID()
-			w := &parked{r: r, pull: q, key: q.key, conn: conn, deadline: p.longPolls.deadline(conn, now, p.turns.hold(q.turn, wait, now))}
+			now := time.Now()
+			w := &parked{r: r, pull: q, key: q.key, conn: r.Conn.ID(), deadline: p.longPolls.deadline(now, p.turns.hold(q.turn, wait, now))}
 			if w.compact(); p.longPolls.park(w) {
 				return
 			}

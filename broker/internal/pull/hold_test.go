@@ -239,26 +239,20 @@ func TestEventDuringALookIsNotMissed(t *testing.T) {
 	})
 }
 
-func TestDeadlinesOfAConnectionCoincide(t *testing.T) {
-	h, all := NewLongPolls(1), map[time.Duration]bool{}
-	for conn := range uint64(100) {
-		own := map[time.Duration]bool{}
-		for arrival := time.Duration(0); arrival < deadlineGrain; arrival += 7 * time.Millisecond {
-			now := h.created.Add(arrival)
-			if lasts := h.deadline(conn, now, time.Second).Sub(now); lasts != time.Second {
-				t.Fatalf("a poll of 1s lasts %v", lasts)
-			}
-			end := h.deadline(conn, now, 15*time.Second)
-			if late := end.Sub(now) - 15*time.Second; late < 0 || late >= deadlineGrain {
-				t.Fatalf("a long poll ends %v late", late)
-			}
-			own[end.Sub(h.created)], all[end.Sub(h.created)%deadlineGrain] = true, true
+func TestDeadlinesOfLongPollsCoincide(t *testing.T) {
+	h, ends := NewLongPolls(1), map[time.Duration]bool{}
+	for arrival := time.Duration(0); arrival < 10*deadlineGrain; arrival += time.Millisecond {
+		now := h.created.Add(arrival)
+		if lasts := h.deadline(now, time.Second).Sub(now); lasts != time.Second {
+			t.Fatalf("a poll of 1s lasts %v", lasts)
 		}
-		if len(own) > 2 {
-			t.Errorf("connection %d has %d deadlines", conn, len(own))
+		end := h.deadline(now, 15*time.Second)
+		if late := end.Sub(now) - 15*time.Second; late < 0 || late >= deadlineGrain {
+			t.Fatalf("a long poll ends %v late", late)
 		}
+		ends[end.Sub(h.created)] = true
 	}
-	if len(all) != deadlinePhases {
-		t.Errorf("the connections have %d phases", len(all))
+	if len(ends) > 11 {
+		t.Errorf("%d different deadlines", len(ends))
 	}
 }
