@@ -265,7 +265,8 @@ func (m *machine) applyRenumberQueues(e entry, payload []byte, r *raftlog.Result
 	lightOf(m).Renumber(step.base)
 	numberingOf(m).Store(next)
 	m.topics.each(func(_ string, t *Topic) { e.out.outdated = append(e.out.outdated, t.ID) })
-	e.out.applyCall++ // no Advance may span two numberings
+	e.out.outdated = append(e.out.outdated, 0) // the light queues
+	e.out.applyCall++                          // no Advance may span two numberings
 }
 
 // shiftConsumersLocked moves consumer offsets and leases along with their queues. It needs m.mu.

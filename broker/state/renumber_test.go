@@ -210,7 +210,7 @@ func TestOutdatedOffsetsAreReported(t *testing.T) {
 	m.must(AppendResetOffset(nil, OffsetCommit{Group: "g", Topic: "used"}))
 	want("a reset", used)
 	m.recoverAfter(time.Hour)
-	want("a recovery", used, empty)
+	want("a recovery", 0, used, empty)
 	m.must(AppendDeleteTopic(nil, "empty"))
 	want("a deletion", empty)
 }

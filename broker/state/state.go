@@ -44,7 +44,8 @@ type Options struct {
 	OnTopics func(names []string)
 	OnGroups func(names []string)
 	// OnOffsetsOutdated is called on the Apply goroutine with the ids of topics in which the offsets that consumers hold
-	// may no longer apply, after a reset, a renumbering or the deletion of the topic. It must not keep topics.
+	// may no longer apply, after a reset, a renumbering or the deletion of the topic. Id 0 stands for all light queues.
+	// It must not keep topics.
 	OnOffsetsOutdated func(topics []uint32)
 	// OnSettings is called on the Apply goroutine after settings changed.
 	OnSettings func()
