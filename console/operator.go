@@ -17,6 +17,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/console/internal/localroutes"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/resolve"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -111,9 +112,7 @@ func (l *leaders) clusterOperator(r *http.Request, home string) (*operator, erro
 	}
 	dial, o := l.dial, &operator{broker: home}
 	if dial == nil {
-		dial = func(ctx context.Context, address string) (net.Conn, error) {
-			return (&net.Dialer{Timeout: attemptTimeout}).DialContext(ctx, "tcp", address)
-		}
+		dial = resolve.DialWithin(attemptTimeout)
 	}
 	var err error
 	o.client, err = client.New(client.Options{AccessKey: r.Header.Get(headerAccessKey), SecretKey: r.Header.Get(headerSecretKey),

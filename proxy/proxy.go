@@ -14,6 +14,7 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/memory"
+	"github.com/raftmq/raftmq/internal/resolve"
 	"github.com/raftmq/raftmq/proxy/internal/convert"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -106,8 +107,7 @@ func New(o Options) (*Proxy, error) {
 		return nil, err
 	}
 	if p.dial = o.Dial; p.dial == nil {
-		d := net.Dialer{Timeout: dialTimeout}
-		p.dial = func(ctx context.Context, addr string) (net.Conn, error) { return d.DialContext(ctx, "tcp", addr) }
+		p.dial = resolve.DialWithin(dialTimeout)
 	}
 	p.server = grpc.NewServer(
 		grpc.MaxRecvMsgSize(p.requestMax()),

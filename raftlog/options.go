@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/raftmq/raftmq/internal/resolve"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 	"github.com/raftmq/raftmq/raftlog/internal/wire"
@@ -141,8 +142,7 @@ func (o *Options) EnsureDefaults() {
 	}
 	o.Fitness.ensureDefaults(o.WallTime)
 	if o.Dial == nil {
-		dialer := &net.Dialer{}
-		o.Dial = func(ctx context.Context, addr string) (net.Conn, error) { return dialer.DialContext(ctx, "tcp", addr) }
+		o.Dial = resolve.Dial
 	}
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/raftmq/raftmq/internal/memory"
+	"github.com/raftmq/raftmq/internal/resolve"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -87,8 +88,7 @@ type link struct {
 func NewClient(o ClientOptions) *Client {
 	c := &Client{o: o.shared(), dial: o.Dial, links: map[string]*link{}}
 	if c.dial == nil {
-		d := net.Dialer{Timeout: dialTimeout}
-		c.dial = func(ctx context.Context, addr string) (net.Conn, error) { return d.DialContext(ctx, "tcp", addr) }
+		c.dial = resolve.DialWithin(dialTimeout)
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c

@@ -111,7 +111,7 @@ var homes = []struct {
 	{"github.com/vishvananda/netlink", []string{"cmd/internal/node/floating/netif"}},
 	{"github.com/mdlayher/arp", []string{"cmd/internal/node/floating/netif"}},
 	{"net", []string{"remoting", "raftlog", "console", "client", "cmd", "internal/netsim", "internal/machine", "broker", "namesrv", "proxy", "bench", "test", "internal/objectstore/s3store",
-		"internal/hostport"}}, // which only parses
+		"internal/resolve", "internal/hostport"}}, // which only parses
 	{"google.golang.org/grpc", []string{"proxy", "bench", "test/grpcapp", "test/simcluster/simproxy"}},
 	{"github.com/apache/rocketmq-clients", []string{"proxy", "bench", "test/grpcapp", "test/simcluster/simproxy"}}, // it registers its file names, so no second copy may be linked
 	{"os/exec", []string{"cmd", "test/mutants", "test/cluster", "test/stages", "test/s3", "test/performance", "test/manual"}},

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/internal/objectstore"
+	"github.com/raftmq/raftmq/internal/resolve"
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
@@ -35,7 +36,7 @@ func Dial(ctx context.Context, address string) (net.Conn, error) {
 	if dial := Of(ctx).Dial; dial != nil {
 		return dial(ctx, address)
 	}
-	return (&net.Dialer{}).DialContext(ctx, "tcp", address)
+	return resolve.Dial(ctx, address)
 }
 
 // Dialer opens a connection.

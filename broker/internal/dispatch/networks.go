@@ -2,15 +2,14 @@ package dispatch
 
 import (
 	"context"
-	"fmt"
 	"maps"
-	"net"
 	"net/netip"
 	"slices"
 	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/settings"
+	"github.com/raftmq/raftmq/internal/resolve"
 )
 
 // networkHosts holds the address mapping of each client network, longest prefix first.
@@ -34,10 +33,6 @@ func (n networkHosts) forClient(client netip.Addr) rpc.HostMap {
 	return nil
 }
 
-// resolveInterval is how often host names are resolved again. A name may resolve only while its member runs, and to a
-// different address after each restart.
-const resolveInterval = time.Minute
-
 // ResolveClientViews keeps the member addresses for each network of config.ClientViews up to date until ctx ends.
 // Requests never wait for it, because a DNS server may not respond.
 func (d *Dispatcher) ResolveClientViews(ctx context.Context, config func() *settings.Config, changed <-chan struct{}) {
@@ -48,14 +43,13 @@ func (d *Dispatcher) ResolveClientViews(ctx context.Context, config func() *sett
 		case <-changed:
 		}
 	}
-	tick := time.NewTicker(resolveInterval)
-	defer tick.Stop()
+	start := time.Now()
 	for known := d.resolveViews(ctx, config(), nil); ; known = d.resolveViews(ctx, config(), known) {
 		d.hosts.Store(&known)
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-time.After(resolve.Interval(start)):
 		case <-changed:
 		}
 	}
@@ -79,8 +73,8 @@ func (d *Dispatcher) resolveViews(ctx context.Context, config *settings.Config, 
 			if err != nil {
 				continue // checked by Options.Validate
 			}
-			from, err := ResolveAddress(ctx, config.Advertised[member])
-			to, errTo := ResolveAddress(ctx, address)
+			from, err := resolve.All(ctx, config.Advertised[member])
+			to, errTo := resolve.All(ctx, address)
 			if err != nil || errTo != nil {
 				log("client view does not resolve; message ids use the default advertised address", "member", member, "network", network, "address", address)
 				continue
@@ -88,7 +82,9 @@ func (d *Dispatcher) resolveViews(ctx context.Context, config *settings.Config, 
 			if prefix = prefix.Masked(); networks[prefix] == nil {
 				networks[prefix] = rpc.HostMap{}
 			}
-			networks[prefix][from] = to
+			for _, stored := range from {
+				networks[prefix][stored] = to[0]
+			}
 		}
 	}
 	all := networkHosts{}
@@ -97,40 +93,4 @@ func (d *Dispatcher) resolveViews(ctx context.Context, config *settings.Config, 
 	}
 	slices.SortFunc(all, func(a, b networkHost) int { return b.network.Bits() - a.network.Bits() })
 	return all
-}
-
-// lookupTimeout bounds a DNS lookup.
-const lookupTimeout = 5 * time.Second
-
-// ResolveAddress resolves "host:port" to the IP address and port that message ids contain. It prefers IPv4, and may
-// block for a DNS lookup.
-func ResolveAddress(ctx context.Context, address string) (netip.AddrPort, error) {
-	if addr, err := netip.ParseAddrPort(address); err == nil {
-		return addr, nil
-	}
-	host, port, err := net.SplitHostPort(address)
-	if err != nil {
-		return netip.AddrPort{}, err
-	}
-	lookup, cancel := context.WithTimeout(ctx, lookupTimeout)
-	defer cancel()
-	number, err := net.DefaultResolver.LookupPort(lookup, "tcp", port)
-	if err != nil {
-		return netip.AddrPort{}, err
-	}
-	ips, err := net.DefaultResolver.LookupNetIP(lookup, "ip", host)
-	if err != nil || len(ips) == 0 {
-		return netip.AddrPort{}, fmt.Errorf("%s does not resolve: %w", address, err)
-	}
-	return netip.AddrPortFrom(preferIPv4(ips), uint16(number)), nil
-}
-
-// preferIPv4 picks the address that every client can read in a message id.
-func preferIPv4(ips []netip.Addr) netip.Addr {
-	for _, ip := range ips {
-		if ip.Unmap().Is4() {
-			return ip.Unmap()
-		}
-	}
-	return ips[0]
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin/placement"
 	"github.com/raftmq/raftmq/internal/loss"
+	"github.com/raftmq/raftmq/internal/resolve"
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -176,7 +177,7 @@ func (t *term) dialNameServer(ctx context.Context, addr string) (net.Conn, error
 	if t.Dial != nil {
 		return t.Dial(ctx, addr)
 	}
-	return new(net.Dialer).DialContext(ctx, "tcp", addr)
+	return resolve.Dial(ctx, addr)
 }
 
 func (t *term) dialBroker(ctx context.Context, server *catalogserver.Server, asker *client.Client, addr string) (net.Conn, error) {

@@ -2,8 +2,6 @@ package server
 
 import (
 	"context"
-	"net"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -11,6 +9,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/node/process"
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/internal/resolve"
 )
 
 type namesrvCommand struct {
@@ -59,12 +58,5 @@ func (o *namesrvCommand) run(cmd *cobra.Command) error {
 func isThisMachine(host string) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
-	ips, _ := net.DefaultResolver.LookupIP(ctx, "ip", host) // a name that does not resolve is not ours
-	own, _ := net.InterfaceAddrs()                          // without them, only loopback is
-	return slices.ContainsFunc(ips, func(ip net.IP) bool {
-		return ip.IsLoopback() || slices.ContainsFunc(own, func(a net.Addr) bool {
-			network, ok := a.(*net.IPNet)
-			return ok && network.IP.Equal(ip)
-		})
-	})
+	return resolve.IsThisMachine(ctx, host)
 }

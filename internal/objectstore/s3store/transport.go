@@ -13,15 +13,18 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"github.com/raftmq/raftmq/internal/resolve"
 )
 
 // stallTimeout limits the time without progress, not that of a request: a large object may take long on a slow link.
 const stallTimeout = 30 * time.Second
 
 func newHTTPTransport(roots *x509.CertPool) *http.Transport {
+	dial := resolve.DialWithin(5 * time.Second)
 	return &http.Transport{
 		Proxy:               http.ProxyFromEnvironment,
-		DialContext:         (&net.Dialer{Timeout: 5 * time.Second}).DialContext,
+		DialContext:         func(ctx context.Context, _, address string) (net.Conn, error) { return dial(ctx, address) },
 		TLSClientConfig:     &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12},
 		TLSHandshakeTimeout: 10 * time.Second,
 		MaxIdleConnsPerHost: 64,

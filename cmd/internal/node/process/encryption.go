@@ -13,6 +13,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/node/tlsport"
 	"github.com/raftmq/raftmq/console"
 	"github.com/raftmq/raftmq/internal/machine"
+	"github.com/raftmq/raftmq/internal/resolve"
 )
 
 var clientAuth = map[string]tls.ClientAuthType{"none": tls.NoClientCert, "optional": tls.VerifyClientCertIfGiven, "require": tls.RequireAndVerifyClientCert}
@@ -148,10 +149,7 @@ func (p *process) behindBalancer(ln net.Listener) net.Listener {
 func (p *process) dialForClients() dialer {
 	dial := dialer(p.dial())
 	if dial == nil {
-		plain := net.Dialer{Timeout: 3 * time.Second} // as RocketMQ's clients have it
-		dial = func(ctx context.Context, address string) (net.Conn, error) {
-			return plain.DialContext(ctx, "tcp", address)
-		}
+		dial = resolve.DialWithin(3 * time.Second) // as RocketMQ's clients have it
 	}
 	if allowed := descriptorsMax(); allowed > 0 {
 		return spareDials(dial, clientFiles(allowed))

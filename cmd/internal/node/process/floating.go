@@ -16,6 +16,7 @@ import (
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/console"
 	"github.com/raftmq/raftmq/internal/errno"
+	"github.com/raftmq/raftmq/internal/resolve"
 )
 
 // electionTimeMin is the least time that an election is given before a member counts as cut off.
@@ -55,9 +56,7 @@ func (f *floater) open(node string) error {
 		OnMove: f.recordMove, Logger: p.logger.Named("floating"),
 	}
 	if o.Dial == nil {
-		o.Dial = func(ctx context.Context, address string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "tcp", address)
-		}
+		o.Dial = resolve.Dial
 	}
 	if !c.FloatingAddress(node).IsValid() {
 		o.Logger.Warn("this node has no floating address, so nobody stands in for it", "next", "add nodes with --host FLOATING_ADDRESS --raft-host HOST")

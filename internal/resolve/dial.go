@@ -1,0 +1,90 @@
+package resolve
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/raftmq/raftmq/internal/errno"
+)
+
+// attemptDelay is the head start of an address over the next one. RFC 8305 recommends at least this.
+const attemptDelay = 100 * time.Millisecond
+
+// Dial opens a TCP connection to the first address of "host:port" that accepts one. net.Dialer gives each address of a
+// family at least 2 s, so within the timeouts of Raft it would never get past a dead one.
+func Dial(ctx context.Context, address string) (net.Conn, error) {
+	return system().connect(ctx, address)
+}
+
+// DialWithin returns Dial with a timeout.
+func DialWithin(timeout time.Duration) func(ctx context.Context, address string) (net.Conn, error) {
+	return func(ctx context.Context, address string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		return Dial(ctx, address)
+	}
+}
+
+func (n network) connect(ctx context.Context, address string) (net.Conn, error) {
+	host, port, _ := net.SplitHostPort(address) // dial reports a malformed address
+	if _, err := netip.ParseAddr(host); err == nil || host == "" {
+		return n.dial(ctx, "tcp", address)
+	}
+	ips, err := n.lookup(ctx, host)
+	if err == nil && len(ips) == 0 {
+		err = &net.AddrError{Err: "no suitable address found", Addr: host}
+	}
+	if err != nil {
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}
+	}
+	return n.race(ctx, ips, port)
+}
+
+// race starts the next attempt when the one before it has failed or has had its head start.
+func (n network) race(ctx context.Context, ips []net.IPAddr, port string) (net.Conn, error) {
+	ctx, won := context.WithCancel(ctx)
+	defer won()
+	winner, failures := make(chan net.Conn, 1), make([]error, len(ips))
+	var attempts sync.WaitGroup
+	for i := 0; i < len(ips) && len(winner) == 0; i++ {
+		ended := make(chan struct{})
+		attempts.Go(func() {
+			defer close(ended)
+			conn, err := n.dial(ctx, "tcp", net.JoinHostPort(ips[i].String(), port))
+			if failures[i] = err; err != nil {
+				return
+			}
+			select {
+			case winner <- conn:
+				won()
+			default:
+				conn.Close()
+			}
+		})
+		select {
+		case <-ended:
+		case <-time.After(attemptDelay):
+		}
+	}
+	attempts.Wait()
+	if len(winner) > 0 {
+		return <-winner, nil
+	}
+	for _, err := range failures {
+		if isSilence(err) { // invariant 3
+			return nil, err
+		}
+	}
+	return nil, failures[0]
+}
+
+func isSilence(err error) bool {
+	var timeout net.Error
+	timedOut := errors.As(err, &timeout) && timeout.Timeout()
+	return timedOut || errors.Is(err, context.Canceled) || errno.Is(err, syscall.EHOSTUNREACH)
+}
