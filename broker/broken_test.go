@@ -76,3 +76,16 @@ func TestAStoppingMemberDoesWhatNobodyAsksAgain(t *testing.T) {
 		})
 	})
 }
+
+func TestAStoppingMemberSendsNoAsynchronousRequestAway(t *testing.T) {
+	one(t, nil, func(t *testing.T, g *testGroup) {
+		g.send(0, "T", 0, "", "before", 0)
+		g.members[0].broker.dispatcher.Draining.Store(true)
+		for code, ext := range map[int32]protocol.Fields{11: pullFields("G", "T", 0, 0), 361: pullFields("G", "T", 0, 0), 200050: nil, 310: sendFields("T", 0, "")} {
+			resp, err := g.client.Invoke(t.Context(), "n0:10911", &remoting.Command{Code: code, Version: protocol.VersionGoAway + 1, Ext: ext, Body: []byte("x")})
+			if err != nil || resp.Code == protocol.GoAway || (code == 310 && resp.Code != protocol.Success) {
+				t.Errorf("code %d: %v, %v", code, resp, err)
+			}
+		}
+	})
+}

@@ -28,8 +28,10 @@ type Dispatcher struct {
 	logger        hclog.Logger
 	// recovered is nil until log and state are open.
 	recovered atomic.Pointer[Member]
-	Draining  atomic.Bool                  // the member is being stopped
-	hosts     atomic.Pointer[networkHosts] // nil until the client views are resolved
+	Draining  atomic.Bool // the member is being stopped
+	// SharesAddress means that a new connection to the advertised address may reach another member. Set it before serving.
+	SharesAddress bool
+	hosts         atomic.Pointer[networkHosts] // nil until the client views are resolved
 
 	AdminLogin atomic.Bool // admin requests need a super user instead of an address
 }
@@ -116,7 +118,7 @@ func (d *Dispatcher) accept(r *rpc.Request) {
 	if r.DropIfAbandoned() { // it was still in the socket buffer when the connection broke
 		return
 	}
-	if d.Draining.Load() && r.Version > protocol.VersionGoAway && !r.FirstOnewayAttempt { // a one-way request would not be resent
+	if d.Draining.Load() && d.sendsAway(r) {
 		r.Respond(protocol.GoAway, protocol.RemarkGoAway, nil, nil)
 		return
 	}
@@ -125,6 +127,17 @@ func (d *Dispatcher) accept(r *rpc.Request) {
 		return
 	}
 	d.serve(r)
+}
+
+// sendsAway reports whether a stopping member answers r with GO_AWAY, upon which a client connects to the same address
+// again and repeats the request. If that connection fails, Java's client never completes an asynchronous request: a
+// queue is not pulled again, and a send calls no callback. Source: NettyRemotingClient#invokeImpl (5.5).
+func (d *Dispatcher) sendsAway(r *rpc.Request) bool {
+	polls := r.IsLongPoll() || r.Code == protocol.CodePullMessage || r.Code == protocol.CodeLitePullMessage
+	if r.Version <= protocol.VersionGoAway || r.FirstOnewayAttempt || polls { // a one-way request would not be resent
+		return false
+	}
+	return !r.Rule.StoresMessage || d.SharesAddress
 }
 
 // ruleOf returns the rule for a request, or nil if there is none.
