@@ -95,3 +95,21 @@ func (s *Server) Ready() error {
 	}
 	return nil
 }
+
+// redialTime is how long brokers may take to register once DNS has a NameServer's new address. An attempt to reach the
+// old one must time out first.
+const redialTime = 15 * time.Second
+
+// ReadyAtNewAddress is Ready for a NameServer whose address changes with each start, as a pod's does. Brokers find it
+// only when their DNS caches expire, so it waits for a missing broker group somewhat longer than ReadyAfter.
+func (s *Server) ReadyAtNewAddress() error {
+	if err := s.Ready(); err != nil || s.opts.ReadyAfter < 0 {
+		return err
+	}
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if now := s.clock.Now(); now.Sub(s.mu.started) < s.opts.ReadyAfter+redialTime && !s.hasAllGroupsLocked(now) {
+		return errors.New("it is waiting for the leaders of all broker groups, whose DNS may still have its previous address")
+	}
+	return nil
+}

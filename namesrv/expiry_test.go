@@ -86,3 +86,23 @@ func TestARouteIsToldWhole(t *testing.T) {
 		ready(b, true)
 	})
 }
+
+func TestANameServerAtANewAddressOutwaitsTheDNSCaches(t *testing.T) {
+	for name, ends := range map[string]func(*bench, *remoting.Client){
+		"the leader comes":         func(b *bench, c *remoting.Client) { b.register(c, "l:10911", 0, 5, "T") },
+		"the broker group is lost": func(*bench, *remoting.Client) { time.Sleep(redialTime) },
+	} {
+		bubble(t, Options{Groups: []string{"g"}}, func(b *bench) {
+			c := b.client("c")
+			defer c.Close()
+			time.Sleep(35 * time.Second)
+			if b.ns.ReadyAtNewAddress() == nil {
+				t.Errorf("it is ready before %s", name)
+			}
+			ends(b, c)
+			if err := b.ns.ReadyAtNewAddress(); err != nil {
+				t.Errorf("%s: %v", name, err)
+			}
+		})
+	}
+}

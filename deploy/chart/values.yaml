@@ -16,6 +16,13 @@ nameServers: 0
 
 onePodPerMachine: false # true: a pod waits rather than share a machine with another one of its kind
 
+# An upgrade that restarts the pods first waits until no broker group would lose its majority by that. auto: if nodes is set. It needs an image of 0.10.
+checkRollout: auto # or true or false
+
+# For a parent chart: the condition of its dependency, and a name for the objects instead of the release's. That name cannot change later.
+enabled: true
+fullnameOverride: ""
+
 # Topics, consumer groups, users and quotas, as in a file of raftmq apply (docs/apply.md). Nothing is deleted.
 apply: {} # e.g. {topic: [{name: orders}], user: [{name: shop, password: "${SHOP_PASSWORD}"}]}
 

@@ -223,6 +223,47 @@ func TestScalingRestartsNoPod(t *testing.T) {
 	}
 }
 
+func TestANewChartVersionAloneRestartsNoPod(t *testing.T) {
+	values, versions := generated(t, "--image", "raftmq:1.2.3"), regexp.MustCompile(`(?m)^(version|appVersion): .*`)
+	out, err := helm(t, "template", editedChart(t, func(_, text string) string { return versions.ReplaceAllString(text, "$1: 9.9.9") }), "-f", values)
+	must(t, err)
+	before, after := render(t, "-f", values), parseObjects(t, out)
+	for path, stays := range map[string]bool{"mq/spec/template": true, "mq-namesrv/spec/template": true, "mq/metadata/labels": false} {
+		if path = "StatefulSet " + path; reflect.DeepEqual(before.at(path), after.at(path)) != stays {
+			t.Errorf("%s changes: %v", path, stays)
+		}
+	}
+}
+
+func TestOnlyAnUpgradeThatRestartsPodsIsChecked(t *testing.T) {
+	const unless = "Job mq-prepare/spec/template/spec/containers/check/args/3"
+	values := generated(t)
+	running := render(t, "-f", values)
+	for change, want := range map[string]bool{
+		"resources.limits.memory=3Gi": true, "config.log.level=debug": true, "image.tag=0.10.1": true, "nodes=0,nameServers=0,checkRollout=true": true,
+		"nodes=4": false, "image.tag=0.10.1,checkRollout=false": false, "image.tag=0.9.0": false, "nodes=0,nameServers=0": false,
+	} {
+		file, runs := render(t, "-f", values, "--set", change, "--is-upgrade", "--api-versions", "batch/v1/Job").at(unless).(string)
+		if got := runs && running.at("ConfigMap mq/data/"+filepath.Base(file)) == nil; got != want {
+			t.Errorf("with %s, the rollout is checked: %v", change, got)
+		}
+	}
+}
+
+func TestTheChartWorksAsASubchart(t *testing.T) {
+	const manifest = `{apiVersion: v2, name: shop, version: 1.0.0, dependencies: [{name: raftmq, version: "*", condition: raftmq.enabled}]}`
+	parent := t.TempDir()
+	must(t, os.CopyFS(filepath.Join(parent, "charts", "raftmq"), os.DirFS(chart)))
+	must(t, os.WriteFile(filepath.Join(parent, "Chart.yaml"), []byte(manifest), 0o600))
+	for _, enabled := range []bool{true, false} {
+		out, err := helm(t, "template", parent, "--set", fmt.Sprint("raftmq.fullnameOverride=broker,raftmq.enabled=", enabled))
+		must(t, err)
+		if all := parseObjects(t, out); (all["StatefulSet broker"] != nil) != enabled || all["Service mq"] != nil {
+			t.Errorf("with enabled=%v:\n%s", enabled, out)
+		}
+	}
+}
+
 func TestValuesReachTheObjects(t *testing.T) {
 	values := generated(t, "--image", "registry.test:5000/raftmq:1.2.3")
 	more := filepath.Join(t.TempDir(), "more.yaml")

@@ -31,7 +31,7 @@ func openSurvivor(cmd *cobra.Command, m *localMember) (*survivor, error) {
 	s, err := raftlog.OpenSurvivor(raftlog.Options{FS: vfs.OS(), Dir: dir, Group: m.group.Name, Name: m.node})
 	switch {
 	case errors.Is(err, vfs.ErrLocked):
-		return nil, fmt.Errorf("%w\nstop the node first; nothing was changed", err)
+		return nil, fmt.Errorf("%w\nstop the node first; nothing was changed\nin a pod, raftmq node stop does that", err)
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, command.Usagef("%s has no directory %s: there is nothing to recover from", m.node, dir)
 	case err != nil:

@@ -13,6 +13,9 @@
 // stopped. run.go orders the nodes, and does this for each before it restarts it (restart.go) and waits until the
 // cluster is whole again. empty.go adds the nodes that have no member.
 //
+// On Kubernetes a StatefulSet restarts the nodes. rollout.go waits until that is safe, and stop.go stops a broker
+// within its pod.
+//
 // # Invariants
 //
 //  1. One node at a time: the next one is touched when every member answers, is in touch with its leader and has what

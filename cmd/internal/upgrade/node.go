@@ -15,7 +15,7 @@ import (
 
 // NewNode makes the commands about one node.
 func NewNode(env command.Environment) *cobra.Command {
-	return command.Group("node", "List, add, remove and drain nodes", "  raftmq node drain n1 -c cluster.hcl", newDrain(env))
+	return command.Group("node", "List, add, remove and drain nodes", "  raftmq node drain n1 -c cluster.hcl", newDrain(env), newStop(env), newStart(env))
 }
 
 type drainCommand struct {

@@ -1,6 +1,6 @@
 {{- /* The name of all objects. A dot would make it no name of a node. */}}
 {{- define "raftmq.name" -}}
-{{ .Release.Name | replace "." "-" }}
+{{ .Values.fullnameOverride | default .Release.Name | replace "." "-" }}
 {{- end }}
 
 {{- /* The number of broker groups. helm upgrade --reuse-values leaves the value unset in a release from before it existed. */}}

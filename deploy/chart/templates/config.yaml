@@ -1,3 +1,6 @@
+{{- if eq (toString .Values.enabled) "false" }}
+{{- fail "enabled=false needs a parent chart that names it as the condition of this dependency" }}
+{{- end -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -12,6 +15,7 @@ data:
   cluster.yaml: |
     {{- include "raftmq.cluster" . | nindent 4 }}
   nodes: {{ include "raftmq.nodes" . | quote }} # tells the job of the next upgrade whether the number changes
+  {{ include "raftmq.podsKey" . }}: "" # and whether the pods restart
   {{- with include "raftmq.contexts" . }}
   contexts.yaml: |
     {{- . | nindent 4 }}

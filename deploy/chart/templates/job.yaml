@@ -98,10 +98,15 @@ spec:
 
 {{- /* The job runs after the pods have changed. Its first step also runs before, because members must leave a pod while that exists. */}}
 {{- $runs := list }}
-{{- if and $nodes (not $isFirstWithNodes) }}
+{{- $scales := and (gt $nodes 0) (not $isFirstWithNodes) }}
+{{- $prepare = ternary $prepare list $scales }}
+{{- if include "raftmq.checksRollout" . }}
+{{- $prepare = append $prepare (list "check" "cluster" "check-rollout" "--unless" (printf "/etc/raftmq/%s" (include "raftmq.podsKey" .))) }}
+{{- end }}
+{{- if $prepare }}
 {{- $runs = append $runs (dict "name" "prepare" "helm" "pre-upgrade,pre-rollback" "argo" "PreSync" "steps" $prepare "isEarly" true) }}
 {{- end }}
-{{- if or $runs .Values.apply }}
+{{- if or $scales .Values.apply }}
 {{- $events := ternary "post-install,post-upgrade,post-rollback" "post-upgrade,post-rollback" (not (include "raftmq.awaitsInit" .)) }}
 {{- $runs = append $runs (dict "name" "sync" "helm" $events "argo" "Sync" "steps" $sync "isEarly" false) }}
 {{- end }}

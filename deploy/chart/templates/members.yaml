@@ -2,6 +2,7 @@
 name: namesrv
 {{ include "raftmq.container" . }}
 args: [namesrv, -c, /etc/raftmq/cluster.yaml]
+env: [{name: NODE_POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}]
 ports:
   - {name: namesrv, containerPort: 9876}
   - {name: namesrv-admin, containerPort: 8083}
@@ -14,7 +15,10 @@ volumeMounts: [{{ include "raftmq.configMount" . }}]
 {{- define "raftmq.memberPod" -}}
 metadata:
   labels:
-    {{- include "raftmq.labels" . | nindent 4 }}
+    {{- /* Without the chart's version, which would restart the pods. */}}
+    {{- include "raftmq.selector" . | nindent 4 }}
+    app.kubernetes.io/version: {{ .Values.image.tag | default .Chart.AppVersion | splitList "@" | first | trunc 63 | trimAll "-_." | quote }}
+    app.kubernetes.io/managed-by: {{ .Release.Service }}
     app.kubernetes.io/part-of: raftmq
   annotations:
     raftmq/config: {{ include "raftmq.checksum" . | quote }}
@@ -33,6 +37,7 @@ spec:
       args: [broker, -c, /etc/raftmq/cluster.yaml, --supervise]
       env:
         - {name: RAFTMQ_NODE, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+        - {name: NODE_POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
         - {name: NODE_MACHINE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
         - {name: NODE_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
         - {name: XDG_CONFIG_HOME, value: /etc} # commands find /etc/raftmq/contexts.yaml
@@ -65,6 +70,11 @@ spec:
     {{- end }}
   volumes:
     - {{- include "raftmq.configVolume" (list . false) | nindent 6 }}
+{{- end }}
+
+{{- /* A key of the ConfigMap that changes whenever the members' pods do. */}}
+{{- define "raftmq.podsKey" -}}
+pods-{{ include "raftmq.merged" (list "raftmq.memberPod" . .Values.podTemplate) | sha256sum | trunc 16 }}
 {{- end -}}
 
 apiVersion: apps/v1

@@ -13,7 +13,8 @@
 //
 // RunNameServer, RunBroker and RunServer open the listeners (listeners.go: their own or those that a supervisor or
 // systemd hands down), make the components and run them until SIGINT or SIGTERM. SIGHUP reads the configuration again
-// (reload.go). SuperviseBroker holds the ports of clients and runs this program again as its child.
+// (reload.go). SuperviseBroker holds the ports of clients and runs this program again as its child. In a pod, it also
+// stands in for a stopped broker (supervise_pod.go).
 //
 // ready.go decides when a process is ready for clients, and gives all signals of that; health_socket.go has the one for
 // containers. provision.go first creates the topics and consumer groups that the process starts with.

@@ -63,5 +63,8 @@ func (p *process) nameServer(ln net.Listener) ([]service, error) {
 		return nil, err
 	}
 	p.nameServerReady = s.Ready
+	if p.inPod {
+		p.nameServerReady = s.ReadyAtNewAddress
+	}
 	return []service{{"namesrv", s.Run}}, nil
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/cmd/internal/invocation"
 	"github.com/raftmq/raftmq/cmd/internal/node/founding"
+	"github.com/raftmq/raftmq/cmd/internal/node/pod"
 	"github.com/raftmq/raftmq/cmd/internal/node/tlsport"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/internal/machine"
@@ -73,6 +74,8 @@ type process struct {
 	startup startup
 	// healthDir is where the health socket goes; "" for none.
 	healthDir string
+	// inPod is the result of pod.Is.
+	inPod bool
 }
 
 // newProcess makes the logger and the registry, bounds memory by the cgroup and logs the effective configuration once.
@@ -88,6 +91,7 @@ func newProcess(ctx context.Context, env invocation.Environment, c *config.Loade
 		ports:    ports,
 		notifier: notifierOf(env.Environ),
 		machine:  machine.Of(ctx),
+		inPod:    pod.Is(env.Environ),
 	}
 	p.rocketMQMetrics, p.healthDir = prometheus.NewRegistry(), invocation.EnvValue(env.Environ, HealthDirVariable)
 	p.notifier.supervised = ports.supervised

@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/raftmq/raftmq/cmd/internal/invocation"
+	"github.com/raftmq/raftmq/cmd/internal/node/pod"
 	"github.com/raftmq/raftmq/cmd/internal/osproc"
 )
 
@@ -44,6 +45,10 @@ type supervisor struct {
 	stopTime time.Duration
 	// steadyTime replaces steadyAfter if it is not 0.
 	steadyTime time.Duration
+	// power is nil outside a pod.
+	power *pod.Switch
+	// adminAddress is where the probes of the pod arrive.
+	adminAddress func() string
 
 	held []held
 }
@@ -73,8 +78,14 @@ func supervise(ctx context.Context, s supervisor) error {
 	defer stopSignals()
 	var wait time.Duration
 	for {
+		if told, err := s.waitWhileOff(ctx, signals); told || err != nil {
+			return err
+		}
 		started := time.Now()
 		told, err := s.next(ctx, program, signals)
+		if !told && s.staysOff(err) {
+			continue
+		}
 		if told || final(err) {
 			return childError(err)
 		}
@@ -194,7 +205,10 @@ func (s *supervisor) runChild(ctx context.Context, program string, signals <-cha
 // watch passes signals on until the child ends. A child that was told to end and does not is killed.
 func (s *supervisor) watch(ctx context.Context, child *os.Process, ended <-chan error, signals <-chan os.Signal) (told bool, err error) {
 	over := ctx.Done()
-	var late <-chan time.Time
+	var late, poll <-chan time.Time
+	if s.power != nil {
+		poll = time.Tick(pod.PollInterval)
+	}
 	for {
 		sig := os.Signal(syscall.SIGTERM)
 		select {
@@ -202,7 +216,13 @@ func (s *supervisor) watch(ctx context.Context, child *os.Process, ended <-chan 
 			return told, err
 		case <-late:
 			child.Kill()
-			return true, <-ended
+			return told, <-ended
+		case <-poll:
+			if late == nil && s.power.AcceptStop() {
+				osproc.SignalChild(child, syscall.SIGTERM)
+				late = time.After(s.stopTime)
+			}
+			continue
 		case <-over:
 			over = nil
 		case sig = <-signals:

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftmq/raftmq/cmd/internal/node/pod"
 	"github.com/raftmq/raftmq/cmd/internal/osproc"
 	"github.com/raftmq/raftmq/config"
 )
@@ -17,9 +18,17 @@ import (
 func SuperviseBroker(ctx context.Context, o Options, node string) error {
 	osproc.AnnouncePIDFile(o.PidFile)
 	c := o.Config
+	var power *pod.Switch
+	if pod.Is(o.Env.Environ) {
+		power = pod.SwitchOf(c.NodeDir(node))
+		if err := power.ForgetQuarantine(); err != nil {
+			return err
+		}
+	}
 	return supervise(ctx, supervisor{
 		env: o.Env, args: withoutFlag(o.Env.Args[1:], "--supervise"), logger: newLogger(c.Log, o.Env.Stderr).Named("supervisor"),
 		stopTime: c.Linger + stopTimeout + 5*time.Second,
+		power:    power, adminAddress: func() string { return c.AdminAddress(node) },
 		ports: func() []port {
 			if runtime.GOOS == "windows" {
 				return nil // os/exec cannot pass sockets to a child there, so the child opens them
