@@ -89,6 +89,9 @@ func New(o Options) (*Store, error) {
 // SetKeys replaces Options.Keys and Options.Source for all later requests.
 func (s *Store) SetKeys(k Keys, source Source) { s.keys.set(k, source) }
 
+// SetRootCAs replaces Options.RootCAs for all later requests.
+func (s *Store) SetRootCAs(roots *x509.CertPool) { s.transport.replace(newHTTPTransport(roots)) }
+
 // Versioning returns "Enabled" or "Suspended", or "" if the bucket has never kept versions.
 func (s *Store) Versioning(ctx context.Context) (status string, err error) {
 	err = s.retry(ctx, func() error {

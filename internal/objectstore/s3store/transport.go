@@ -35,12 +35,26 @@ func newHTTPTransport(roots *x509.CertPool) *http.Transport {
 
 // transport does what minio-go has no option for.
 type transport struct {
+	mu              sync.Mutex // guards next
 	next            http.RoundTripper
 	stallTimeout    time.Duration
 	provider        string // "" if unknown
 	awsHost, bucket string // set if the store is Amazon S3
 	keys            *keyring
 	region          string
+}
+
+func (t *transport) current() http.RoundTripper {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.next
+}
+
+// replace leaves the connections of the previous transport to their idle timeout.
+func (t *transport) replace(next http.RoundTripper) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.next = next
 }
 
 func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
@@ -56,7 +70,7 @@ func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
 	if request.Body != nil {
 		request.Body = &watchedBody{request.Body, progress, func() {}}
 	}
-	response, err := t.next.RoundTrip(t.adapt(request))
+	response, err := t.current().RoundTrip(t.adapt(request))
 	if err != nil {
 		finish()
 		return nil, err

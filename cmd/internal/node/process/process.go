@@ -76,6 +76,8 @@ type process struct {
 	healthDir string
 	// inPod is the result of pod.Is.
 	inPod bool
+	// digestsAtStart are from before any secret was read; nil outside a pod.
+	digestsAtStart secretDigests
 }
 
 // newProcess makes the logger and the registry, bounds memory by the cgroup and logs the effective configuration once.
@@ -94,6 +96,9 @@ func newProcess(ctx context.Context, env invocation.Environment, c *config.Loade
 		inPod:    pod.Is(env.Environ),
 	}
 	p.rocketMQMetrics, p.healthDir = prometheus.NewRegistry(), invocation.EnvValue(env.Environ, HealthDirVariable)
+	if p.inPod {
+		p.digestsAtStart = digestSecrets(&c.Config)
+	}
 	p.notifier.supervised = ports.supervised
 	p.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), buildInfo())
 	p.memory = limitMemory(env.Environ, p.logger)

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -27,6 +28,7 @@ type reloader struct {
 	apply   func(*config.Loaded) error
 	secrets *secrets
 	logger  hclog.Logger
+	digests secretDigests // as run saw them last; nil outside a pod
 
 	mu   sync.Mutex // one reload at a time
 	read atomic.Pointer[config.Loaded]
@@ -35,7 +37,7 @@ type reloader struct {
 // reload is the service of a process that was configured by load.
 func (p *process) reload(load func() (*config.Loaded, error), apply func(*config.Loaded) error) service {
 	file := p.config.WithLayout(nil)
-	p.reloader = &reloader{started: file.Config, last: file.Config, load: load, apply: apply, secrets: &p.secrets, logger: p.logger}
+	p.reloader = &reloader{started: file.Config, last: file.Config, load: load, apply: apply, secrets: &p.secrets, logger: p.logger, digests: p.digestsAtStart}
 	p.reloader.read.Store(p.config)
 	return service{"reload", p.reloader.run}
 }
@@ -48,7 +50,7 @@ var reloadable = []string{
 	"store.retention_undo", "store.retention_size", "store.disk_free_min", "store.when_full", "feature_level_max",
 	"tier.access_key", "tier.access_key_file", "tier.secret_key", "tier.secret_key_file",
 	"tier.session_token", "tier.session_token_file", "tier.credentials", "tier.credentials_file", "tier.profile",
-	"tier.web_identity_token_file", "tier.role_arn", "tier.credentials_endpoint",
+	"tier.web_identity_token_file", "tier.role_arn", "tier.credentials_endpoint", "tier.ca_file",
 }
 
 // takenOver reports whether a changed key needs no restart.
@@ -65,21 +67,29 @@ func (r *reloader) run(ctx context.Context) error {
 	hup := make(chan os.Signal, 1)
 	signal.Notify(hup, syscall.SIGHUP)
 	defer signal.Stop(hup)
+	var poll <-chan time.Time
+	if r.digests != nil {
+		poll = time.Tick(secretsInterval)
+	}
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-hup:
 			r.reload()
+		case <-poll:
+			r.followSecrets()
 		}
 	}
 }
 
 // reload returns the keys that have changed since the file was read last, and those that wait for a restart.
-func (r *reloader) reload() (changed, restart []string, err error) {
+func (r *reloader) reload() (changed, restart []string, err error) { return r.reloadFrom(r.load) }
+
+func (r *reloader) reloadFrom(load func() (*config.Loaded, error)) (changed, restart []string, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	next, err := r.load()
+	next, err := load()
 	var nextSecrets map[string]secret
 	if err == nil {
 		nextSecrets, err = r.secrets.read(next)

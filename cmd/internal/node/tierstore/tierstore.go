@@ -72,8 +72,8 @@ func Location(c *config.Config) string {
 
 func prefix(c *config.Config) string { return cmp.Or(c.Tier.Prefix, c.Cluster) }
 
-// ReloadKeys gives a store that was opened with one configuration the credentials of the next one. If the next one has
-// another location, which takes a restart, the store keeps its credentials.
+// ReloadKeys gives a store that was opened with one configuration the credentials and CAs of the next one. If that
+// has another location, which takes a restart, the store keeps its credentials.
 func ReloadKeys(store objectstore.Store, opened, next *config.Config) error {
 	if r, ok := store.(readOnly); ok {
 		store = r.Store
@@ -89,6 +89,7 @@ func ReloadKeys(store objectstore.Store, opened, next *config.Config) error {
 	keys, source, err := credentialsOf(next.Tier, roots)
 	if err == nil {
 		bucket.SetKeys(keys, source)
+		bucket.SetRootCAs(roots)
 	}
 	return err
 }
