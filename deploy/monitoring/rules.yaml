@@ -3,7 +3,7 @@ groups:
   - name: raftmq
     rules:
       - alert: RaftmqNoLeader
-        expr: max by (cluster, broker_group) (last_over_time(raftmq_raft_state{state="leader"}[1d])) unless sum by (cluster, broker_group) (raftmq_raft_state{state="leader"}) > 0
+        expr: max by (namespace, helm_release, cluster, broker_group) (last_over_time(raftmq_raft_state{state="leader"}[1d])) unless sum by (namespace, helm_release, cluster, broker_group) (raftmq_raft_state{state="leader"}) > 0 unless sum by (namespace, cluster, broker_group) (raftmq_raft_state{state="leader"}) > 0
         for: 30s
         labels:
           severity: critical
@@ -147,7 +147,7 @@ groups:
           description: It refuses admin changes and misses those made elsewhere, such as revoked users. Check that the first broker group of the cluster file has a leader that {{ $labels.broker_group }} can reach. Run raftmq cluster adopt only if the log of {{ $labels.broker_group }} asks for it.
           summary: Broker group {{ $labels.broker_group }} cannot sync with the cluster catalog
       - alert: RaftmqTierMisconfigured
-        expr: raftmq_tier_state{state=~"not_configured|misplaced"} > 0 or (raftmq_serving > 0 and on (cluster, broker_group) raftmq_tier_problem unless raftmq_tier_problem)
+        expr: raftmq_tier_state{state=~"not_configured|misplaced"} > 0 or (raftmq_serving > 0 and on (namespace, helm_release, cluster, broker_group) raftmq_tier_problem unless raftmq_tier_problem)
         for: 5m
         labels:
           severity: warning
@@ -163,7 +163,7 @@ groups:
           description: Run raftmq tier status for the cause, and raftmq doctor on {{ $labels.node }} to test the store.
           summary: '{{ $labels.node }} has a problem with the object store of broker group {{ $labels.broker_group }}'
       - alert: RaftmqTierBehind
-        expr: max by (cluster, broker_group) (raftmq_tier_upload_lag_seconds) > 1800
+        expr: max by (namespace, helm_release, cluster, broker_group) (raftmq_tier_upload_lag_seconds) > 1800
         for: 5m
         labels:
           severity: warning
@@ -171,7 +171,7 @@ groups:
           description: The log cannot be removed before it is archived. Run raftmq tier status. If it shows no error, raise tier.upload_rate or check the network to the store.
           summary: The upload of broker group {{ $labels.broker_group }} is more than 30 minutes behind
       - alert: RaftmqTierLarge
-        expr: max by (cluster, broker_group) (raftmq_tier_intervals) > 80000
+        expr: max by (namespace, helm_release, cluster, broker_group) (raftmq_tier_intervals) > 80000
         for: 5m
         labels:
           severity: warning
@@ -187,7 +187,7 @@ groups:
           description: Check the member's disk and network. It cannot become leader while it lags.
           summary: '{{ $labels.node }} lags behind the leader and is not catching up'
       - alert: RaftmqElections
-        expr: max by (cluster, broker_group) (changes(raftmq_raft_term[1h])) > 2
+        expr: max by (namespace, helm_release, cluster, broker_group) (changes(raftmq_raft_term[1h])) > 2
         for: 0s
         labels:
           severity: warning
@@ -195,7 +195,7 @@ groups:
           description: This is expected after restarts. Otherwise a machine, disk or network is overloaded; see raft.lease_timeout.
           summary: Broker group {{ $labels.broker_group }} has frequent elections
       - alert: RaftmqSlowFsync
-        expr: histogram_quantile(0.99, sum by (cluster, broker_group, node, le) (rate(raftmq_fsync_seconds_bucket{files="commitlog"}[5m]))) > 0.05
+        expr: histogram_quantile(0.99, sum by (namespace, helm_release, cluster, broker_group, node, le) (rate(raftmq_fsync_seconds_bucket{files="commitlog"}[5m]))) > 0.05
         for: 10m
         labels:
           severity: warning
@@ -219,7 +219,7 @@ groups:
           description: The oldest messages are then deleted early, or sends are refused (store.when_full). Free disk space, or let the consumers catch up. If you lower store.retention instead, older messages are lost, even unread ones.
           summary: At the current rate, the disk of {{ $labels.node }} will be full in {{ $value | humanizeDuration }}
       - alert: RaftmqLogHeld
-        expr: raftmq_log_holder{kind!="retention"} and on (cluster, broker_group) ALERTS{alertname=~"RaftmqDisk(Full|Low|Filling)", alertstate="firing"}
+        expr: raftmq_log_holder{kind!="retention"} and on (namespace, helm_release, cluster, broker_group) ALERTS{alertname=~"RaftmqDisk(Full|Low|Filling)", alertstate="firing"}
         for: 0s
         labels:
           severity: warning
@@ -235,7 +235,7 @@ groups:
           description: It is the process's own, unless the labels role and name say otherwise. Issue a new one with raftmq config certificate, and overwrite its files. For a CA, see Replace credentials in the manual.
           summary: A TLS certificate that {{ $labels.instance }} uses has less than 30 days left
       - alert: RaftmqBackupOld
-        expr: time() - max by (cluster, broker_group) (raftmq_last_backup_timestamp_seconds != 0) > 26 * 3600
+        expr: time() - max by (namespace, helm_release, cluster, broker_group) (raftmq_last_backup_timestamp_seconds != 0) > 26 * 3600
         for: 5m
         labels:
           severity: warning
@@ -243,7 +243,7 @@ groups:
           description: Check the job that runs raftmq backup create. With a second tier, the leader's log has the cause. The rule expects a daily backup, and is silent for a broker group that never had one.
           summary: The last complete backup of broker group {{ $labels.broker_group }} is more than 26 hours old
       - alert: RaftmqFileBackupOld
-        expr: time() - max by (cluster, broker_group) (raftmq_last_file_backup_timestamp_seconds != 0) > 26 * 3600 < 194 * 3600 and time() - max by (cluster, broker_group) (raftmq_last_backup_timestamp_seconds) <= 26 * 3600
+        expr: time() - max by (namespace, helm_release, cluster, broker_group) (raftmq_last_file_backup_timestamp_seconds != 0) > 26 * 3600 < 194 * 3600 and time() - max by (namespace, helm_release, cluster, broker_group) (raftmq_last_backup_timestamp_seconds) <= 26 * 3600
         for: 5m
         labels:
           severity: warning

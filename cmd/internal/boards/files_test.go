@@ -142,3 +142,19 @@ func TestPanelsDoNotOverlap(t *testing.T) {
 		}
 	}
 }
+
+func TestRulesAndPanelsKeepReleasesApart(t *testing.T) {
+	grouping := regexp.MustCompile(`\b(?:by|on) \([^)]*\)`)
+	for _, a := range alerts {
+		for _, labels := range grouping.FindAllString(a.expr, -1) {
+			if !strings.Contains(labels, "namespace") {
+				t.Errorf("%s mixes releases in %s", a.name, labels)
+			}
+		}
+	}
+	for _, expr := range expressions(t) {
+		if len(names.FindAllString(expr, -1)) != strings.Count(expr, chosenReleases) {
+			t.Errorf("%s ignores the chosen releases", expr)
+		}
+	}
+}

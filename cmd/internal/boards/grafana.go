@@ -95,17 +95,22 @@ const dashboardWidth = 24
 
 var prometheus = &datasource{"prometheus", "${datasource}"}
 
+// choice is the variable for a label. All also matches the series that lack the label.
+func choice(label, title, selector string) variable {
+	return variable{Name: label, Label: title, Type: "query", Query: "label_values(raftmq_serving" + selector + ", " + label + ")",
+		Datasource: prometheus, Refresh: 2, IncludeAll: true, AllValue: ".*", Multi: true, Current: &selected{"All", "$__all"}}
+}
+
 func writeDashboard(out io.Writer) error {
-	all := &selected{"All", "$__all"}
 	d := dashboard{
 		UID: "raftmq", Title: "raftmq", Description: "Made by raftmq generate grafana.", Tags: []string{"raftmq", "rocketmq"}, SchemaVersion: 39, Refresh: "30s",
 		Time: timeRange{"now-1h", "now"}, Annotations: annotationSet{[]struct{}{}},
 		Templating: templating{[]variable{
 			{Name: "datasource", Label: "Prometheus", Type: "datasource", Query: "prometheus"},
-			{Name: "cluster", Label: "Cluster", Type: "query", Query: "label_values(raftmq_serving, cluster)", Datasource: prometheus,
-				Refresh: 2, IncludeAll: true, AllValue: ".*", Multi: true, Current: all},
-			{Name: "broker_group", Label: "Broker group", Type: "query", Query: `label_values(raftmq_serving{cluster=~"$cluster"}, broker_group)`,
-				Datasource: prometheus, Refresh: 2, IncludeAll: true, AllValue: ".*", Multi: true, Current: all},
+			choice("namespace", "Namespace", ""),
+			choice("helm_release", "Helm release", `{namespace=~"$namespace"}`),
+			choice("cluster", "Cluster", releaseSelector),
+			choice("broker_group", "Broker group", `{`+chosenReleases+`, cluster=~"$cluster"}`),
 		}},
 	}
 	y := 0

@@ -14,8 +14,14 @@ type panel struct {
 	number bool   // one number instead of lines
 }
 
-// selector chooses by the dashboard's variables.
-const selector = `{cluster=~"$cluster", broker_group=~"$broker_group"}`
+// The selectors choose by the dashboard's variables.
+const (
+	selector        = `{` + chosenGroups + `}`
+	releaseSelector = `{` + chosenReleases + `}` // for the metrics of a process
+
+	chosenReleases = `namespace=~"$namespace", helm_release=~"$helm_release"`
+	chosenGroups   = chosenReleases + `, cluster=~"$cluster", broker_group=~"$broker_group"`
+)
 
 // number is a panel with one number.
 func number(title, metric, expr string) panel {
@@ -28,7 +34,7 @@ func lines(title, metric string) panel { return panel{title: title, metric: metr
 var dashboardRows = []row{
 	{"Overview", []panel{
 		number("Broker groups without a leader", "raftmq_raft_state",
-			`count(`+leaderless(`{cluster=~"$cluster", broker_group=~"$broker_group", state="leader"}`)+`) or vector(0)`),
+			`count(`+leaderless(`{`+chosenGroups+`, state="leader"}`)+`) or vector(0)`),
 		number("Members not serving", "raftmq_serving", `count(raftmq_serving`+selector+` == 0) or vector(0)`),
 		number("Messages in", "rocketmq_messages_in_total", `sum(rate(rocketmq_messages_in_total`+selector+`[$__rate_interval]))`),
 		number("Messages out", "rocketmq_messages_out_total", `sum(rate(rocketmq_messages_out_total`+selector+`[$__rate_interval]))`),
@@ -75,7 +81,7 @@ var dashboardRows = []row{
 	}},
 	{"Raft", []panel{
 		{title: "Leaders", metric: "raftmq_raft_state",
-			query: &query{`raftmq_raft_state{cluster=~"$cluster", broker_group=~"$broker_group", state="leader"}`, "{{broker_group}} {{node}}"}},
+			query: &query{`raftmq_raft_state{` + chosenGroups + `, state="leader"}`, "{{broker_group}} {{node}}"}},
 		lines("Term", "raftmq_raft_term"),
 		lines("Members serving", "raftmq_serving"),
 		lines("Replication lag in entries", "raftmq_raft_lag_entries"),
@@ -111,11 +117,11 @@ var dashboardRows = []row{
 		{title: "Time since the last pass", metric: "raftmq_log_scrubbed_timestamp_seconds",
 			query: &query{`time() - (raftmq_log_scrubbed_timestamp_seconds` + selector + ` > 0)`, "{{broker_group}} {{node}}"}},
 		{title: "Time since the last backup", metric: "raftmq_last_backup_timestamp_seconds",
-			query: &query{`time() - max by (broker_group) (raftmq_last_backup_timestamp_seconds` + selector + ` > 0)`, "{{broker_group}}"}},
+			query: &query{`time() - max by (` + groupLabels + `) (raftmq_last_backup_timestamp_seconds` + selector + ` > 0)`, "{{broker_group}}"}},
 		{title: "Time since the last backup file", metric: "raftmq_last_file_backup_timestamp_seconds",
-			query: &query{`time() - max by (broker_group) (raftmq_last_file_backup_timestamp_seconds` + selector + ` > 0)`, "{{broker_group}}"}},
+			query: &query{`time() - max by (` + groupLabels + `) (raftmq_last_file_backup_timestamp_seconds` + selector + ` > 0)`, "{{broker_group}}"}},
 		{title: "Age of a standby's restorable point", metric: "raftmq_standby_restorable_timestamp_seconds",
-			query: &query{`time() - max by (broker_group) (raftmq_standby_restorable_timestamp_seconds` + selector + ` > 0)`, "{{broker_group}}"}},
+			query: &query{`time() - max by (` + groupLabels + `) (raftmq_standby_restorable_timestamp_seconds` + selector + ` > 0)`, "{{broker_group}}"}},
 		lines("Catalog revision", "raftmq_catalog_revision"),
 		lines("Time without a sync with the catalog", "raftmq_catalog_sync_failing_seconds"),
 		lines("Key index lag in entries", "raftmq_key_index_lag_entries"),
@@ -143,8 +149,8 @@ var dashboardRows = []row{
 		lines("Topics in the routes", "raftmq_namesrv_topics"),
 		lines("Version", "raftmq_build_info"),
 		{title: "Time until the certificate expires", metric: "raftmq_certificate_expiry_timestamp_seconds",
-			query: &query{`raftmq_certificate_expiry_timestamp_seconds - time()`, "{{instance}}"}},
+			query: &query{`raftmq_certificate_expiry_timestamp_seconds` + releaseSelector + ` - time()`, "{{instance}}"}},
 		{title: "Time until other certificates expire", metric: "raftmq_trusted_certificate_expiry_timestamp_seconds",
-			query: &query{`min by (role, name) (raftmq_trusted_certificate_expiry_timestamp_seconds) - time()`, "{{role}} {{name}}"}},
+			query: &query{`min by (role, name) (raftmq_trusted_certificate_expiry_timestamp_seconds` + releaseSelector + `) - time()`, "{{role}} {{name}}"}},
 	}},
 }

@@ -76,7 +76,7 @@ func TestQueriesAreAnswered(t *testing.T) {
 
 	open := map[string]error{}
 	for _, expr := range expressions(t) {
-		open[strings.NewReplacer("$cluster", ".*", "$broker_group", ".*", "$__rate_interval", "10s").Replace(expr)] = nil
+		open[strings.NewReplacer("$namespace", ".*", "$helm_release", ".*", "$cluster", ".*", "$broker_group", ".*", "$__rate_interval", "10s").Replace(expr)] = nil
 	}
 	if len(open) < len(metrics) {
 		t.Fatalf("%d queries for %d metrics", len(open), len(metrics))

@@ -49,6 +49,7 @@ func queryOf(name string) query {
 		by = append([]string{"instance"}, by...)
 	}
 	q := query{legend: "{{" + strings.Join(by, "}} {{") + "}}"}
+	by = append(by, "namespace", "helm_release")
 	switch m.Kind {
 	case metric.Counter:
 		q.expr = fmt.Sprintf("sum by (%s) (rate(%s[$__rate_interval]))", strings.Join(by, ", "), m.selected(""))
@@ -66,9 +67,9 @@ func queryOf(name string) query {
 // selected is the series of what the dashboard's variables choose.
 func (m exported) selected(suffix string) string {
 	if !m.member {
-		return m.Name + suffix
+		return m.Name + suffix + releaseSelector
 	}
-	return m.Name + suffix + `{cluster=~"$cluster", broker_group=~"$broker_group"}`
+	return m.Name + suffix + selector
 }
 
 // unitOf is Grafana's name of a metric's unit.

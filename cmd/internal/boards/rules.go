@@ -22,11 +22,15 @@ type alert struct {
 }
 
 // leaderless asks for the broker groups of the last day that have no leader. One of which no member runs has no series
-// of the moment.
+// of the moment. The last clause matches only series without helm_release, such as those from before the chart set it.
 func leaderless(selector string) string {
-	return `max by (cluster, broker_group) (last_over_time(raftmq_raft_state` + selector +
-		`[1d])) unless sum by (cluster, broker_group) (raftmq_raft_state` + selector + `) > 0`
+	return fmt.Sprintf(`max by (%[1]s) (last_over_time(%[2]s[1d])) unless sum by (%[1]s) (%[2]s) > 0 `+
+		`unless sum by (namespace, cluster, broker_group) (%[2]s) > 0`, groupLabels, "raftmq_raft_state"+selector)
 }
+
+// groupLabels identify a broker group. Helm releases usually share their cluster name. Outside Kubernetes the first
+// two labels are absent, and have no effect.
+const groupLabels = "namespace, helm_release, cluster, broker_group"
 
 // limits are the thresholds that the console and raftmq doctor use too.
 var limits = health.Defaults()
@@ -60,7 +64,7 @@ func diskFilling() string {
 }
 
 // logHeld selects what holds the log of a broker group for which a disk alert fires.
-const logHeld = `raftmq_log_holder{kind!="retention"} and on (cluster, broker_group) ALERTS{alertname=~"RaftmqDisk(Full|Low|Filling)", alertstate="firing"}`
+const logHeld = `raftmq_log_holder{kind!="retention"} and on (` + groupLabels + `) ALERTS{alertname=~"RaftmqDisk(Full|Low|Filling)", alertstate="firing"}`
 
 // lagGrowing compares the thirds of the window, as package health does.
 func lagGrowing() string {
@@ -135,26 +139,28 @@ var alerts = []alert{
 	{"RaftmqCatalogBehind", "warning", `raftmq_catalog_sync_failing_seconds > 15`, "1m",
 		"Broker group {{ $labels.broker_group }} cannot sync with the cluster catalog",
 		"It refuses admin changes and misses those made elsewhere, such as revoked users. " + remedy(health.CatalogBehind, ownNode)},
-	{"RaftmqTierMisconfigured", "warning", `raftmq_tier_state{state=~"not_configured|misplaced"} > 0 or (raftmq_serving > 0 and on (cluster, broker_group) raftmq_tier_problem unless raftmq_tier_problem)`, "5m",
+	{"RaftmqTierMisconfigured", "warning", `raftmq_tier_state{state=~"not_configured|misplaced"} > 0 or ` +
+		`(raftmq_serving > 0 and on (` + groupLabels + `) raftmq_tier_problem unless raftmq_tier_problem)`, "5m",
 		"{{ $labels.node }} lacks the tier of broker group {{ $labels.broker_group }}, or uses another bucket or prefix",
 		"raftmq tier status shows each member's state. " + remedy(health.TierNotConfigured, ownNode)},
 	{"RaftmqTierFailing", "warning", `raftmq_tier_problem > 0 and ignoring (state) raftmq_tier_state{state=~"failing|starting"} > 0`,
 		period(health.TierFailingAfter),
 		"{{ $labels.node }} has a problem with the object store of broker group {{ $labels.broker_group }}",
 		remedy(health.TierFailing, ownNode)},
-	{"RaftmqTierBehind", "warning", fmt.Sprintf(`max by (cluster, broker_group) (raftmq_tier_upload_lag_seconds) > %g`, health.TierBehindAfter.Seconds()), "5m",
+	{"RaftmqTierBehind", "warning", fmt.Sprintf(`max by (`+groupLabels+`) (raftmq_tier_upload_lag_seconds) > %g`, health.TierBehindAfter.Seconds()), "5m",
 		fmt.Sprintf("The upload of broker group {{ $labels.broker_group }} is more than %g minutes behind", health.TierBehindAfter.Minutes()),
 		"The log cannot be removed before it is archived. " + remedy(health.TierBehind, ownNode)},
-	{"RaftmqTierLarge", "warning", fmt.Sprintf(`max by (cluster, broker_group) (raftmq_tier_intervals) > %d`, health.TierIntervalsHigh), "5m",
+	{"RaftmqTierLarge", "warning", fmt.Sprintf(`max by (`+groupLabels+`) (raftmq_tier_intervals) > %d`, health.TierIntervalsHigh), "5m",
 		"The archive of broker group {{ $labels.broker_group }} is near or above the 100,000 intervals that it is designed for",
 		remedy(health.TierLarge, ownNode)},
 	{"RaftmqMemberBehind", "warning", `raftmq_raft_lag_entries > 10000`, "5m",
 		"{{ $labels.node }} lags behind the leader and is not catching up",
 		"Check the member's disk and network. It cannot become leader while it lags."},
-	{"RaftmqElections", "warning", `max by (cluster, broker_group) (changes(raftmq_raft_term[1h])) > 2`, "0s",
+	{"RaftmqElections", "warning", `max by (` + groupLabels + `) (changes(raftmq_raft_term[1h])) > 2`, "0s",
 		"Broker group {{ $labels.broker_group }} has frequent elections",
 		"This is expected after restarts. Otherwise a machine, disk or network is overloaded; see raft.lease_timeout."},
-	{"RaftmqSlowFsync", "warning", `histogram_quantile(0.99, sum by (cluster, broker_group, node, le) (rate(raftmq_fsync_seconds_bucket{files="commitlog"}[5m]))) > 0.05`, "10m",
+	{"RaftmqSlowFsync", "warning",
+		`histogram_quantile(0.99, sum by (` + groupLabels + `, node, le) (rate(raftmq_fsync_seconds_bucket{files="commitlog"}[5m]))) > 0.05`, "10m",
 		"The p99 fsync latency of {{ $labels.node }} is above 50 ms",
 		"Every acknowledgement waits for an fsync on a majority. Check what else is using the disk."},
 	{"RaftmqDiskLow", "warning", diskLow, "5m",
@@ -170,14 +176,14 @@ var alerts = []alert{
 		`(raftmq_certificate_expiry_timestamp_seconds or raftmq_trusted_certificate_expiry_timestamp_seconds) - time() < 30 * 86400`, "5m",
 		"A TLS certificate that {{ $labels.instance }} uses has less than 30 days left",
 		"It is the process's own, unless the labels role and name say otherwise. " + remedy(health.CertificateExpiring, ownNode)},
-	{"RaftmqBackupOld", "warning", fmt.Sprintf(`time() - max by (cluster, broker_group) (raftmq_last_backup_timestamp_seconds != 0) > %g * 3600`,
+	{"RaftmqBackupOld", "warning", fmt.Sprintf(`time() - max by (`+groupLabels+`) (raftmq_last_backup_timestamp_seconds != 0) > %g * 3600`,
 		limits.BackupAge.Hours()), "5m",
 		fmt.Sprintf("The last complete backup of broker group {{ $labels.broker_group }} is more than %g hours old", limits.BackupAge.Hours()),
 		remedy(health.BackupOld, ownNode) +
 			" With a second tier, the leader's log has the cause. The rule expects a daily backup, and is silent for a broker group that never had one."},
 	{"RaftmqFileBackupOld", "warning", fmt.Sprintf(
-		`time() - max by (cluster, broker_group) (raftmq_last_file_backup_timestamp_seconds != 0) > %g * 3600 < %g * 3600 `+
-			`and time() - max by (cluster, broker_group) (raftmq_last_backup_timestamp_seconds) <= %[1]g * 3600`,
+		`time() - max by (`+groupLabels+`) (raftmq_last_file_backup_timestamp_seconds != 0) > %g * 3600 < %g * 3600 `+
+			`and time() - max by (`+groupLabels+`) (raftmq_last_backup_timestamp_seconds) <= %[1]g * 3600`,
 		limits.BackupAge.Hours(), (limits.BackupAge + health.FileBackupsEndAfter).Hours()), "5m",
 		"Broker group {{ $labels.broker_group }} has a continuous backup, but no recent backup file",
 		remedy(health.FileBackupOld, ownNode)},

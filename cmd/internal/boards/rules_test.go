@@ -176,6 +176,15 @@ func TestEachRuleFires(t *testing.T) {
 	}
 	cases = append(cases, ruleTest(dead, "RaftmqNoLeader", ofGroup))
 
+	const production = ofGroup + `,namespace="production",helm_release="a"`
+	leads := func(labels string) string { return `raftmq_raft_state{` + labels + `,state="leader"}` }
+	cases = append(cases, ruleTest(map[string]string{
+		leads(production): "1+0x165 0+0x15",
+		leads(ofGroup + `,namespace="production",helm_release="b"`): "1+0x180",
+		leads(ofGroup + `,namespace="staging",helm_release="a"`):    "_x60 1+0x120",
+		leads(ofGroup + `,namespace="staging"`):                     "1+0x60", // before its chart was upgraded
+	}, "RaftmqNoLeader", production))
+
 	var all ruleFile
 	generated := []byte(rules.String())
 	if err := errors.Join(yaml.Unmarshal(generated, &all), os.WriteFile(filepath.Join(dir, "rules.yaml"), generated, 0o600)); err != nil {

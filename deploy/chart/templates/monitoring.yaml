@@ -11,7 +11,9 @@ spec:
   podMetricsEndpoints:
     {{- range list "admin" "namesrv-admin" }}
     - port: {{ . }}
-      relabelings: [{action: replace, targetLabel: job, replacement: raftmq}] # the alert RaftmqNodeDown goes by this name
+      relabelings:
+        - {action: replace, targetLabel: job, replacement: raftmq} # the alert RaftmqNodeDown goes by this name
+        - {action: replace, targetLabel: helm_release, replacement: {{ $.Release.Name | quote }}}
     {{- end }}
 {{- end }}
 {{- if (.Values.prometheusRule).enabled }}
