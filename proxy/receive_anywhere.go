@@ -70,7 +70,8 @@ func (r *receive) takeAnywhere(ctx context.Context) ([]received, error) {
 	}
 	var failure error
 	var overdue <-chan time.Time // once the named group is done, the others get no more than their turn
-	for searching, skipped := 1+len(r.others), elsewhere; searching > 0; {
+	var skipped <-chan struct{}  // nil until then, or a slow broker group would never deliver beside a busy topic
+	for searching := 1 + len(r.others); searching > 0; {
 		select {
 		case <-skipped:
 			skipped, overdue = nil, time.After(turnMax)
@@ -85,9 +86,7 @@ func (r *receive) takeAnywhere(ctx context.Context) ([]received, error) {
 			if failure = result.err; failure != nil && effectOf(failure) == refused {
 				return nil, failure
 			}
-			if overdue == nil {
-				overdue = time.After(max(time.Until(until), 0) + 2*turnMax)
-			}
+			skipped, overdue = elsewhere, time.After(max(time.Until(until), 0)+2*turnMax)
 		case <-overdue:
 			return nil, failure
 		case <-ctx.Done():

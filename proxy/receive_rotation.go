@@ -2,6 +2,8 @@ package proxy
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -36,6 +38,11 @@ func (o *rotation) begin(topic string, subscriptions []protocol.SubscriptionData
 	for i := range subscriptions {
 		s := &subscriptions[i]
 		o.addLocked(s.Topic, s.ExpressionType, s.SubString)
+	}
+	if len(subscriptions) > 0 && len(o.topics) > len(subscriptions) { // it has unsubscribed from some
+		maps.DeleteFunc(o.topics, func(name string, _ *rotatedTopic) bool {
+			return !slices.ContainsFunc(subscriptions, func(s protocol.SubscriptionData) bool { return s.Topic == name })
+		})
 	}
 	own := o.topics[topic]
 	if own == nil {

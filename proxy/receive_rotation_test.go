@@ -6,6 +6,8 @@ import (
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/raftmq/raftmq/client"
 )
 
 func TestAQuietTopicDoesNotHoldUpTheOthersOfASimpleConsumer(t *testing.T) {
@@ -44,5 +46,40 @@ func TestAQuietTopicDoesNotHoldUpTheOthersOfASimpleConsumer(t *testing.T) {
 			expect("A", 0, 0)
 		}
 		expect("A", 0, poll)
+	})
+}
+
+func TestABusyTopicDoesNotCutOffASlowBrokerGroup(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, c *cluster) {
+		slow := c.otherGroup(t.Context(), "slow", "10.0.1.1")
+		c.sim.Must(c.admin.Admin().CreateTopicAt(t.Context(), slow, client.TopicSpec{Name: "T"}))
+		_, err := c.admin.NewProducer(client.ProducerOptions{Group: "p"}).Send(t.Context(), &client.Message{Topic: "T", Body: []byte("m")})
+		c.sim.Must(err)
+		c.createGroup(false, 16, "T", "busy")
+		app := c.dial(0)
+		receives(t, app, receiveOf("busy", time.Hour))
+		send(t, app, newMessage("busy", "id"), pb.Code_OK)
+		c.net.SetLatency(hostOf(0), "10.0.1.1", 2*turnMax)
+		req := receiveOf("T", time.Hour)
+		req.MessageQueue.Broker.Name = "slow"
+		if verdict, got := receives(t, app, req); len(got) != 1 {
+			t.Error(verdict)
+		}
+	})
+}
+
+func TestATopicIsNotWatchedAfterItsConsumerHasUnsubscribed(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, c *cluster) {
+		c.createGroup(false, 16, "old", "new")
+		app := c.dial(0)
+		for _, topic := range []string{"old", "new"} {
+			telemetry(t, app, "consumer", subscribing(topic, "*"))
+			receives(t, app, receiveOf(topic, time.Hour))
+		}
+		send(t, app, newMessage("old", "id"), pb.Code_OK)
+		began := time.Now()
+		if receives(t, app, receiveOf("new", time.Hour)); time.Since(began) < time.Second {
+			t.Error("a message of the old topic has ended the receive")
+		}
 	})
 }
