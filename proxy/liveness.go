@@ -63,19 +63,21 @@ func (l *liveness) noteDisconnect() {
 	}
 }
 
-// absence is how long nothing has been heard of the client, neither here nor, while it holds messages, through another
-// proxy.
+// absence is how long nothing has been heard of the client, neither here nor through another proxy.
 func (l *liveness) absence() time.Duration {
 	return min(l.session.silence(), l.since(&l.seenElsewhere))
 }
 
+// hasMoved reports whether the client was last heard of through another proxy, which then reports its end.
+func (l *liveness) hasMoved() bool { return l.seenElsewhere.Load() > l.session.seen.Load() }
+
 // hasExited reports whether the client has hung up on a standalone proxy on its own machine, and has not been heard of
-// since. No network lies between them, so its process has ended.
-func (l *liveness) hasExited() bool {
+// since. No network lies between them, so its process has ended, unless a local balancer has taken it to another proxy.
+func (l *liveness) hasExited(held []lease) bool {
 	s := l.session
 	from, ok := s.from.(interface{ AddrPort() netip.AddrPort })
 	isLocal := ok && from.AddrPort().Addr().IsLoopback() && len(s.proxy.options.Members) == 0
-	return isLocal && l.disconnected.Load() > max(s.seen.Load(), l.seenElsewhere.Load())
+	return isLocal && l.disconnected.Load() > s.seen.Load() && l.lookElsewhere(held) && !l.hasMoved()
 }
 
 // isUntold reports whether brokers have yet to learn of the client's silence.
@@ -86,12 +88,16 @@ func (l *liveness) tell(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	now := l.standing()
+	report := l.withdraw
+	if now == departed {
+		report = l.depart
+	}
 	var failed atomic.Bool
 	if data, topics := l.session.registration.heartbeat(); len(data.ConsumerDataSet) > 0 {
 		var all sync.WaitGroup
 		for _, broker := range l.session.proxy.routes.brokersOf(ctx, topics) {
 			all.Go(func() {
-				if l.withdraw(ctx, broker, data.ConsumerDataSet[0].GroupName) != nil {
+				if report(ctx, broker, data.ConsumerDataSet[0].GroupName) != nil {
 					failed.Store(true)
 				}
 			})
@@ -106,12 +112,23 @@ func (l *liveness) tell(ctx context.Context) {
 }
 
 func (l *liveness) withdraw(ctx context.Context, broker, group string) error {
-	req := command(protocol.CodeUnregisterClient, &protocol.UnregisterClientHeader{ClientID: l.session.id, ConsumerGroup: group}, nil)
-	if l.standing() != departed {
-		req = aboutSilentClient(req)
-	}
-	_, err := l.session.brokers.invokeIdempotent(ctx, broker, req)
+	_, err := l.session.brokers.invokeIdempotent(ctx, broker, aboutSilentClient(l.unregistration(group)))
 	return err
+}
+
+// depart ends the client's filter in a broker group, unless the client is live at another proxy.
+func (l *liveness) depart(ctx context.Context, broker, group string) error {
+	listed, err := l.isListedElsewhere(ctx, broker, group)
+	if listed {
+		l.setNow(&l.seenElsewhere)
+	} else if err == nil {
+		_, err = l.session.brokers.invokeIdempotent(ctx, broker, l.unregistration(group))
+	}
+	return err
+}
+
+func (l *liveness) unregistration(group string) *remoting.Command {
+	return command(protocol.CodeUnregisterClient, &protocol.UnregisterClientHeader{ClientID: l.session.id, ConsumerGroup: group}, nil)
 }
 
 func aboutSilentClient(req *remoting.Command) *remoting.Command {
@@ -123,6 +140,12 @@ func aboutSilentClient(req *remoting.Command) *remoting.Command {
 // that it holds; without any answer the result is false. A client that was listed gets silenceMax to appear again: it
 // may have lost that proxy too.
 func (l *liveness) isDead(held []lease) bool {
+	return l.lookElsewhere(held) && l.absence() > silenceMax
+}
+
+// lookElsewhere updates seenElsewhere from the broker groups of the leases. It reports whether any has answered that it
+// does not list the client.
+func (l *liveness) lookElsewhere(held []lease) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
 	groups := map[string]string{} // consumer groups by broker group
@@ -141,7 +164,7 @@ func (l *liveness) isDead(held []lease) bool {
 		})
 	}
 	all.Wait()
-	return answered.Load() && l.absence() > silenceMax
+	return answered.Load()
 }
 
 func (l *liveness) isListedElsewhere(ctx context.Context, broker, group string) (bool, error) {

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"context"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -74,4 +75,46 @@ func TestRenewalsBehindABalancerWithAConnectionForEachRequest(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A balancer takes the settings of a busy consumer to one member, and its heartbeats to another.
+func TestTheFilterOfAConsumerStaysWhileItIsLiveAtAnotherProxy(t *testing.T) {
+	for name, places := range map[string]struct{ settings, heartbeats int }{"at the leader": {1, 0}, "at a follower": {0, 1}} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, 3, func(t *testing.T, c *cluster) {
+				c.createGroup(false, 16, "T")
+				first, app, tag := c.dial((c.leader()+places.settings)%3), c.dial((c.leader()+places.heartbeats)%3), "b"
+				telemetry(t, first, "busy", subscribing("T", "b"))
+				telemetry(t, app, "other", subscribing("T", "a"))
+				pass(time.Second)
+				send(t, app, newMessage("T", "m", func(s *pb.SystemProperties) { s.Tag = &tag }), pb.Code_OK)
+				for began := time.Now(); time.Since(began) < 2*sessionExpiry; pass(10 * time.Second) {
+					_, err := app.Heartbeat(as(t.Context(), "busy"), &pb.HeartbeatRequest{Group: groupG, ClientType: pb.ClientType_SIMPLE_CONSUMER})
+					c.sim.Must(err)
+					receiveBy(t, app, "other", "a")
+				}
+				if receiveBy(t, app, "busy", "b") != 1 {
+					t.Error("the message of a live consumer was skipped")
+				}
+			})
+		})
+	}
+}
+
+// A balancer on the machine of a proxy drains it, and takes a consumer to another one.
+func TestADrainedProxyLeavesTheMessagesWithTheirConsumer(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, c *cluster) {
+		ctx, stop := context.WithCancel(c.sim.Ctx)
+		_, in := c.localProxy(ctx, time.Hour)
+		send(t, c.dial(0), newMessage("T", "id"), pb.Code_OK)
+		pass(time.Second)
+		in.Close()
+		telemetry(t, c.dial(0), "local", consuming("g", "T", pb.ClientType_PUSH_CONSUMER))
+		pass(time.Second)
+		stop()
+		pass(2 * stopMax)
+		if _, got := receives(t, c.dial(0), receiveOf("T", time.Minute)); len(got) > 0 {
+			t.Error("the message of a live consumer is delivered again")
+		}
+	})
 }

@@ -65,7 +65,7 @@ func (k *leaseKeeper) renew() {
 			return
 		}
 		if l := &k.session.liveness; l.standing() != present && l.isDead(k.renewals.all()) {
-			k.reportDeath()
+			k.reportDeath(0)
 			continue
 		}
 		k.renewDue()
@@ -90,16 +90,16 @@ func (k *leaseKeeper) renewDue() {
 	})
 }
 
-// reportDeath gives back the messages of a consumer that has ended without shutting down.
-func (k *leaseKeeper) reportDeath() {
-	k.endLeases(k.renewals.all(), leaseChange{keeps: true, suspend: true, died: true})
+// reportDeath gives back the messages of a consumer that has ended without shutting down. They are visible after delay.
+func (k *leaseKeeper) reportDeath(delay time.Duration) {
+	k.endLeases(k.renewals.all(), leaseChange{lasts: delay, keeps: true, suspend: true, died: true})
 }
 
 // abandon stops renewing without giving anything back, because the consumer may still be working. If the proxy is
 // stopping, the leases are renewed one last time. A sidecar stops after its application, and knows better.
 func (k *leaseKeeper) abandon() {
-	if k.session.liveness.hasExited() {
-		k.reportDeath()
+	if k.session.liveness.hasExited(k.renewals.all()) {
+		k.reportDeath(giveBackMax) // by then its connections are closed, so its own long polls cannot take the messages
 	}
 	last := k.renewals.all()
 	if k.renewals.release(last...); !k.session.proxy.isStopping() {

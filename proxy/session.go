@@ -137,7 +137,7 @@ func (s *session) leave(ctx context.Context) {
 	for _, do := range todo {
 		do(ctx)
 	}
-	if !s.proxy.isStopping() { // otherwise the client may continue at another proxy, and has lost only its connection
+	if !s.proxy.isStopping() && !s.liveness.hasMoved() { // otherwise the client may continue at another proxy, and has lost only its connection
 		s.registration.unregisterAll(ctx)
 	}
 	close(s.left)

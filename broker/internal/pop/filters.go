@@ -201,12 +201,19 @@ func (k *filterKeeper) expire(ctx context.Context) time.Duration {
 	return filterCheckInterval
 }
 
-// mayReturn reports whether one of the last instances with a filter may have lost only its connection.
-func (k *filterKeeper) mayReturn(f topicFilter) bool {
+// awaited reports whether one of the last instances with a filter may have lost only its connection, and whether such
+// an instance is connected through a proxy that does not know its subscriptions.
+func (k *filterKeeper) awaited(f topicFilter) (mayReturn, isConnected bool) {
 	k.mu.Lock()
 	ids := k.uses[f].clients
 	k.mu.Unlock()
-	return slices.ContainsFunc(ids, func(id string) bool { return k.consumers.MayReturn(f.Group, id) })
+	for _, id := range ids {
+		if k.consumers.MayReturn(f.Group, id) {
+			_, found := k.consumers.Find(f.Group, id)
+			mayReturn, isConnected = true, isConnected || found
+		}
+	}
+	return mayReturn, isConnected
 }
 
 // isNeeded reports whether a filter stays in force. If not, the keeper forgets it.
@@ -219,8 +226,14 @@ func (k *filterKeeper) isNeeded(f topicFilter) bool {
 	}
 	// All instances agree again, so that pops need no routing.
 	isUnanimous := at >= 0 && grace == 0 && len(variants) == 1 && slices.Equal(k.State.Filters(f.Group, f.Topic), []instances.Filter{f.Filter})
-	if at < 0 && grace == 0 && k.mayReturn(f) {
-		grace = filterArrivalTime
+	if at < 0 {
+		mayReturn, isConnected := k.awaited(f)
+		if isConnected {
+			k.use(f, filterCheckInterval)
+		}
+		if mayReturn && grace == 0 {
+			grace = filterArrivalTime
+		}
 	}
 	now := k.groupTime()
 	k.mu.Lock()
