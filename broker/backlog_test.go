@@ -25,6 +25,24 @@ func TestWhoHoldsTheOldestUnreadMessage(t *testing.T) {
 			commit(g, "T", 1)
 			want("no_group A")
 		},
+		"benchmarks": func(g *testGroup, want func(string)) {
+			send(g, "raftmq-bench", "")
+			send(g, "raftmq-bench-mixed-1", "")
+			g.subscribe("b", "raftmq-bench-1", "raftmq-bench-mixed-1", first)
+			send(g, "%RETRY%raftmq-bench-1", "")
+			want("")
+			send(g, "T", "")
+			g.subscribe("b", "raftmq-bench", "T", first)
+			g.wantCode(0, protocol.Success, protocol.CodeUpdateConsumerOffset,
+				fields("consumerGroup", "raftmq-bench", "topic", "T", "queueId", 0, "commitOffset", 1), nil)
+			want("no_group T")
+			send(g, "T", "")
+			g.subscribe("c", "g", "T", first)
+			commit(g, "T", 2)
+			want("")
+			send(g, "raftmq-bench-results", "")
+			want("no_group raftmq-bench-results")
+		},
 		"pop": func(g *testGroup, want func(string)) {
 			send(g, "T", "")
 			leased := g.pop(0, popFields("g", "T"))

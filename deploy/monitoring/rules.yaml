@@ -251,7 +251,7 @@ groups:
           description: Check the job that runs raftmq backup create. If you want no more files, this warning ends after a week.
           summary: Broker group {{ $labels.broker_group }} has a continuous backup, but no recent backup file
       - alert: RaftmqNoConsumer
-        expr: raftmq_consumer_lag_seconds > 60 and ignoring (topic) raftmq_consumer_clients == 0
+        expr: raftmq_consumer_lag_seconds{consumer_group!~"raftmq-bench(-versus-[ab])?(-[0-9]+)*"} > 60 and ignoring (topic) raftmq_consumer_clients == 0
         for: 5m
         labels:
           severity: warning
@@ -259,7 +259,7 @@ groups:
           description: Start its consumers. If it is no longer used, delete the consumer group; its offsets, retries and dead letters are then lost.
           summary: Consumer group {{ $labels.consumer_group }} has a backlog on topic {{ $labels.topic }} and no consumer
       - alert: RaftmqLagGrowing
-        expr: min_over_time(rocketmq_consumer_lag_messages{topic!~"%RETRY%.*"}[2m]) - max_over_time(rocketmq_consumer_lag_messages{topic!~"%RETRY%.*"}[2m] offset 4m) >= 100 and max_over_time(rocketmq_consumer_lag_messages{topic!~"%RETRY%.*"}[2m]) > max_over_time(rocketmq_consumer_lag_messages{topic!~"%RETRY%.*"}[2m] offset 2m) unless ignoring (topic) raftmq_consumer_clients == 0
+        expr: min_over_time(rocketmq_consumer_lag_messages{topic!~"%RETRY%.*", consumer_group!~"raftmq-bench(-versus-[ab])?(-[0-9]+)*"}[2m]) - max_over_time(rocketmq_consumer_lag_messages{topic!~"%RETRY%.*", consumer_group!~"raftmq-bench(-versus-[ab])?(-[0-9]+)*"}[2m] offset 4m) >= 100 and max_over_time(rocketmq_consumer_lag_messages{topic!~"%RETRY%.*", consumer_group!~"raftmq-bench(-versus-[ab])?(-[0-9]+)*"}[2m]) > max_over_time(rocketmq_consumer_lag_messages{topic!~"%RETRY%.*", consumer_group!~"raftmq-bench(-versus-[ab])?(-[0-9]+)*"}[2m] offset 2m) unless ignoring (topic) raftmq_consumer_clients == 0
         for: 5m
         labels:
           severity: warning
@@ -267,7 +267,7 @@ groups:
           description: The consumer group may be paused. Run raftmq group lag {{ $labels.consumer_group }} to see the lag per queue. Add consumers, or find out why they are slow or fail.
           summary: The lag of consumer group {{ $labels.consumer_group }} on topic {{ $labels.topic }} keeps growing
       - alert: RaftmqConsumerBehind
-        expr: raftmq_consumer_lag_seconds > 900
+        expr: raftmq_consumer_lag_seconds{consumer_group!~"raftmq-bench(-versus-[ab])?(-[0-9]+)*"} > 900
         for: 5m
         labels:
           severity: warning

@@ -4,6 +4,8 @@ import (
 	"math"
 	"strings"
 	"time"
+
+	"github.com/raftmq/raftmq/internal/benchname"
 )
 
 // Consumer has the facts about one consumer group in one broker group.
@@ -31,8 +33,11 @@ type Skips struct {
 }
 
 // CheckConsumer appends the findings about a consumer group. Of the rules about its backlog, only the most specific one
-// fires.
+// fires. The consumer groups of raftmq bench have none.
 func (t *Thresholds) CheckConsumer(found []Finding, group string, c *Consumer) []Finding {
+	if benchname.IsGroup(c.Name) {
+		return found
+	}
 	find := func(r *Rule, weight int64, more ...string) {
 		found = append(found, r.Find(append(more, "group", group, "consumer", c.Name)...).withWeight(weight))
 	}

@@ -14,7 +14,7 @@ topics=${1:-5000} port=${PORT:-25600}
 
 # mixed FLAG…: runs the mixed workload. On a busy machine its set-up can time out at the catalog, so it gets a second attempt.
 mixed() {
-  local run=(bench mixed --topics "$topics" --consumers 1 --warmup 0s "$@")
+  local run=(bench mixed --topic many --consumer-group many --topics "$topics" --consumers 1 --warmup 0s "$@")
   "${run[@]}" >/dev/null || "${run[@]}" >/dev/null
 }
 

@@ -29,6 +29,8 @@
 //     because the filter may change before then. Only QueueLag shows no lag when in doubt.
 //  2. Only the functions that take a state.MessageReader wait for the object store.
 //  3. Whether a message may be removed is decided from the state itself, never from a Survey.
+//  4. No message in a topic of raftmq bench is unread, and its consumer groups neither keep nor release the messages of
+//     other topics. Their lag is still shown.
 //
 // # Concurrency
 //

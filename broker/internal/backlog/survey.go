@@ -11,6 +11,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/subscription"
+	"github.com/raftmq/raftmq/internal/benchname"
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/remoting/message"
 )
@@ -208,7 +209,7 @@ func (v *View) findOpen(s *Survey, broadcasting map[string]string) openTopics {
 	drained := make(map[string]bool, len(s.Topics))
 	for _, g := range s.Groups {
 		for _, r := range g.readings {
-			if soFar, known := drained[r.name]; r.Topic != nil && (soFar || !known) {
+			if soFar, known := drained[r.name]; r.Topic != nil && !benchname.IsGroup(g.Name) && (soFar || !known) {
 				drained[r.name] = r.Drained
 			}
 		}
@@ -220,6 +221,9 @@ func (v *View) findOpen(s *Survey, broadcasting map[string]string) openTopics {
 	}
 	open := openTopics{isOpen: map[string]bool{}}
 	for _, t := range s.Topics {
+		if benchname.IsTopic(t.Name) {
+			continue
+		}
 		if t.Stored > 0 && (!drained[t.Name] || broadcasting[t.Name] != "" || v.state.Light().Count(t.ID) > 0) {
 			open.topics, open.isOpen[t.Name] = append(open.topics, t.Topic), true
 		}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
+	"github.com/raftmq/raftmq/internal/benchname"
 	"github.com/raftmq/raftmq/internal/loss"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -34,11 +35,12 @@ type span struct {
 	messages int64
 }
 
-// eachUnread calls visit with the unread messages in w.
+// eachUnread calls visit with the unread messages in w. Benchmarks have none (invariant 4).
 func (v *View) eachUnread(t *state.Topic, r readers, w window, visit func(span)) {
-	if w.isEmpty() {
+	if w.isEmpty() || benchname.IsTopic(t.Name) {
 		return
 	}
+	r.subscribed, r.unsubscribed = withoutBenchmarks(r.subscribed), withoutBenchmarks(r.unsubscribed)
 	for _, group := range r.subscribed {
 		v.eachLag(t, group, w, visit)
 	}
@@ -63,6 +65,13 @@ func (v *View) eachUnread(t *state.Topic, r readers, w window, visit func(span))
 	default:
 		v.eachSpan(t, w, loss.NoGroup, "", visit)
 	}
+}
+
+func withoutBenchmarks(groups []string) []string {
+	if !slices.ContainsFunc(groups, benchname.IsGroup) {
+		return groups
+	}
+	return slices.DeleteFunc(slices.Clone(groups), benchname.IsGroup)
 }
 
 func (v *View) eachLag(t *state.Topic, group string, w window, visit func(span)) {

@@ -8,6 +8,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/raftmq/raftmq/internal/benchname"
 	"github.com/raftmq/raftmq/internal/health"
 )
 
@@ -44,7 +45,12 @@ func period(d time.Duration) string {
 }
 
 // withoutRetries selects the lag series whose growth the console follows.
-const withoutRetries = `{topic!~"%RETRY%.*"}`
+const withoutRetries = `{topic!~"%RETRY%.*", ` + withoutBenchmarks + `}`
+
+// withoutBenchmarks leaves out the consumer groups of raftmq bench, as package health does.
+const withoutBenchmarks = `consumer_group!~"` + benchname.GroupPattern + `"`
+
+const lagAge = `raftmq_consumer_lag_seconds{` + withoutBenchmarks + `}`
 
 // diskLow is true for a disk with little free space.
 var diskLow = fmt.Sprintf(`raftmq_disk_free_bytes < %d * raftmq_disk_reserve_bytes`, health.DiskLowFactor)
@@ -187,13 +193,13 @@ var alerts = []alert{
 		limits.BackupAge.Hours(), (limits.BackupAge + health.FileBackupsEndAfter).Hours()), "5m",
 		"Broker group {{ $labels.broker_group }} has a continuous backup, but no recent backup file",
 		remedy(health.FileBackupOld, ownNode)},
-	{"RaftmqNoConsumer", "warning", fmt.Sprintf(`raftmq_consumer_lag_seconds > %g and ignoring (topic) raftmq_consumer_clients == 0`, limits.Idle.Seconds()), "5m",
+	{"RaftmqNoConsumer", "warning", fmt.Sprintf(`%s > %g and ignoring (topic) raftmq_consumer_clients == 0`, lagAge, limits.Idle.Seconds()), "5m",
 		"Consumer group {{ $labels.consumer_group }} has a backlog on topic {{ $labels.topic }} and no consumer",
 		remedy(health.NoConsumer, ownNode)},
 	{"RaftmqLagGrowing", "warning", lagGrowing(), "5m",
 		"The lag of consumer group {{ $labels.consumer_group }} on topic {{ $labels.topic }} keeps growing",
 		"The consumer group may be paused. " + remedy(health.LagGrowing, ownNode)},
-	{"RaftmqConsumerBehind", "warning", fmt.Sprintf(`raftmq_consumer_lag_seconds > %g`, limits.Behind.Seconds()), "5m",
+	{"RaftmqConsumerBehind", "warning", fmt.Sprintf(`%s > %g`, lagAge, limits.Behind.Seconds()), "5m",
 		fmt.Sprintf("Consumer group {{ $labels.consumer_group }} lags more than %g minutes on topic {{ $labels.topic }}", limits.Behind.Minutes()),
 		"The consumer group may be paused. " + remedy(health.ConsumerBehind, ownNode)},
 	{"RaftmqMessagesSkipped", "warning", `raftmq_consumer_skipped_messages > 0`, "0s",
