@@ -81,7 +81,9 @@ func (r *running) endToEnd(ctx context.Context) error {
 	if err := s.connect(ctx, r); err != nil {
 		return err
 	}
-	r.begin(acks, deliveries)
+	if err := r.begin(ctx, acks, deliveries); err != nil {
+		return err
+	}
 	reading := r.goBeside(context.WithoutCancel(ctx), rd.follow)
 	r.generate(ctx, c, acks)
 	for due := r.settings.due(r.ended); ctx.Err() == nil && r.clock() < due && c.ledger.Missing() > 0; {

@@ -12,11 +12,7 @@ import (
 )
 
 // metrics are the figures that reports are compared by. Higher is whether more is better.
-var metrics = []struct {
-	name   string
-	higher bool
-	of     func(*Run) (float64, bool)
-}{
+var metrics = append([]metric{
 	{"rate", true, func(r *Run) (float64, bool) { return r.Main().Rate, true }},
 	{"mbps", true, func(r *Run) (float64, bool) { return r.Main().MBps, true }},
 	{"mean", false, latencyMetric(func(l *Latency) float64 { return l.Mean })},
@@ -36,7 +32,8 @@ var metrics = []struct {
 	{"lost", false, checkMetric(func(c *Checks) int64 { return c.Lost })},
 	{"duplicates", false, checkMetric(func(c *Checks) int64 { return c.Duplicates })},
 	{"cores", false, func(r *Run) (float64, bool) { return r.Tool.Cores, true }},
-}
+	{"capacity", true, capacityMetric},
+}, consumerMetrics()...)
 
 func latencyMetric(of func(*Latency) float64) func(*Run) (float64, bool) {
 	return func(r *Run) (float64, bool) { return of(&r.Main().Latency), r.Main().Latency.Count > 0 }
@@ -115,6 +112,7 @@ func (c *Condition) met(d *Difference) bool {
 // Compare sets the runs of two reports side by side that have the same name, the n-th of a name with the n-th. It returns the names that
 // only one report has. A condition on a figure that a has and b lacks, with its run or alone, is met; a fixed value holds also for what only b has.
 func Compare(a, b *Report, conditions []Condition) (out []Difference, unmatched []string) {
+	a, b = pairSearches(a, b)
 	byName := map[string][]*Run{}
 	for i := range a.Runs {
 		byName[a.Runs[i].Name] = append(byName[a.Runs[i].Name], &a.Runs[i])
@@ -217,8 +215,8 @@ func (d *Difference) change() string {
 }
 
 func (d *Difference) value(x float64) string {
-	switch d.Metric {
-	case "rate", "errors", "lost", "duplicates":
+	switch d.Metric[strings.LastIndex(d.Metric, "-")+1:] { // without the stream
+	case "capacity", "rate", "errors", "lost", "duplicates":
 		return count(int64(x + .5))
 	case "mbps", "cores":
 		return fmt.Sprintf("%.2f", x)

@@ -35,14 +35,16 @@ func (r *running) consume(ctx context.Context) error {
 	if err := r.tryFilter(ctx); err != nil {
 		return err
 	}
+	workers := min(r.settings.Concurrency, len(r.links.queues))
+	pulls := NewRecorder("pulled", r.settings, workers)
+	if err := r.begin(ctx, pulls); err != nil {
+		return err
+	}
 	if limit := r.settings.Duration.Duration; limit > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, r.settings.Warmup.Duration+limit)
 		defer cancel()
 	}
-	workers := min(r.settings.Concurrency, len(r.links.queues))
-	pulls := NewRecorder("pulled", r.settings, workers)
-	r.begin(pulls)
 	var order *order
 	if r.settings.Ordered {
 		order = newOrder(r)

@@ -15,7 +15,11 @@
 // of each queue. sweep.go and search.go make many runs of one. A Report (report.go, host.go for the environment) is written as a table and
 // CSV (text.go), in RocketMQ's lines (rocketmq.go), as JSON, or as one HTML page (html.go, figures.go, chart.go); compare.go sets two side by side.
 //
-// Everything but target.go, simple.go, receive.go, mixed.go, mixed_setup.go, paths.go, streams.go, stream.go, producers.go, consume.go, order.go, readback.go, run.go and host.go works without a network and a clock of its own.
+// interference.go measures the tool's own pauses. A CapacitySearch (capacity.go) finds the highest rate within a latency
+// limit. Versus (versus.go) compares two clusters with the warm-up and the rounds of rounds.go and the curves of
+// curve.go; versus_results.go and versus_html.go report on it. merge.go adds up the reports of several generators.
+//
+// Everything but endpoint.go, interference.go, rounds.go, versus.go, target.go, simple.go, receive.go, mixed.go, mixed_setup.go, paths.go, streams.go, stream.go, producers.go, consume.go, order.go, readback.go, run.go and host.go works without a network and a clock of its own.
 //
 // # Invariants
 //
@@ -26,6 +30,7 @@
 //  5. A message is lost only if it was acknowledged and its queue has been read from leaders to the end since.
 //  6. A frame of a template is byte for byte what package remoting encodes.
 //  7. WriteJSON loses nothing: a report that is read back gives the same table, CSV and page.
+//  8. Every name that the tool generates is one that package benchname recognizes.
 //
 // # Concurrency
 //

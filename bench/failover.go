@@ -61,7 +61,9 @@ func (r *running) failover(ctx context.Context) error {
 		return err
 	}
 	acks := NewRecorder("acked", r.settings, len(r.links.clients))
-	r.begin(acks)
+	if err := r.begin(ctx, acks); err != nil {
+		return err
+	}
 	// These readers have no ledger: a message that they saw could still be lost in a later fault.
 	live := &readers{r: r, id: c.id, next: slices.Clone(start), arrived: func(m mark, _ int, now time.Duration) {
 		deliveries.progress(r.links.index[r.links.queue(m.number)], m.intended, now)

@@ -46,6 +46,8 @@ type generator struct {
 	finished chan struct{} // closed loop: closed when active is 0
 	idle     chan *lane    // open loop; it has room for all lanes
 	unsent   int64         // open loop: messages that were due and not sent before the end
+	waited   time.Duration // open loop: for due times and idle lanes
+	busy     float64       // open loop: the share of the time in which it did not wait
 }
 
 func newGenerator(s *Settings, send sender, r *Recorder, clock func() time.Duration) *generator {
@@ -147,6 +149,9 @@ func (g *generator) open(ctx context.Context) time.Duration {
 		g.sender.send(l)
 	}
 	ended := min(g.clock(), end)
+	if ended >= time.Second { // a short burst says nothing
+		g.busy = 1 - g.waited.Seconds()/g.clock().Seconds()
+	}
 	if ctx.Err() == nil && n < total {
 		g.unsent = (total - n) * g.perSend
 	}
@@ -162,6 +167,7 @@ func (g *generator) wait(ctx context.Context, due time.Duration) bool {
 	if left <= 0 {
 		return ctx.Err() == nil
 	}
+	defer g.waitedSince(g.clock())
 	t := time.NewTimer(left)
 	defer t.Stop()
 	select {
@@ -179,6 +185,7 @@ func (g *generator) idleLane(ctx context.Context, end time.Duration) *lane {
 		return l
 	default:
 	}
+	defer g.waitedSince(g.clock())
 	t := time.NewTimer(end - g.clock())
 	defer t.Stop()
 	select {
@@ -189,6 +196,8 @@ func (g *generator) idleLane(ctx context.Context, end time.Duration) *lane {
 	}
 	return nil
 }
+
+func (g *generator) waitedSince(began time.Duration) { g.waited += g.clock() - began }
 
 // dueAt is when message n is meant to be sent at a rate a second.
 func dueAt(rate float64, n int64) time.Duration {

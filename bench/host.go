@@ -101,7 +101,7 @@ func (t *Target) DescribeBrokers(ctx context.Context) []Broker {
 }
 
 // tellingSettings are those of a broker that decide its speed or its safety. The others stay out: there are hundreds, and some are secret.
-var tellingSettings = []string{"autoCreateTopicEnable", "brokerRole", "enableDLegerCommitLog", "flushDiskType", "flushCommitLogTimed", "inSyncReplicas", "maxMessageSize",
+var tellingSettings = []string{"allAckInSyncStateSet", "autoCreateTopicEnable", "brokerRole", "enableDLegerCommitLog", "flushDiskType", "flushCommitLogTimed", "inSyncReplicas", "maxMessageSize",
 	"messageDelayLevel", "minInSyncReplicas", "sendMessageThreadPoolNums", "slaveReadEnable", "transferMsgByHeap", "transientStorePoolEnable", "waitTimeMillsInSendQueue"}
 
 const (

@@ -13,6 +13,11 @@ import (
 //go:embed page.html
 var pageText string
 
+//go:embed page.css
+var pageStyle string
+
+func styleSheet() template.CSS { return template.CSS(pageStyle) }
+
 // page is what page.html shows.
 type page struct {
 	*Report
@@ -52,6 +57,7 @@ func (r *Report) WriteHTML(w io.Writer) error {
 		"count": count, "micros": micros, "rate": func(x float64) string { return count(int64(x + .5)) }, "commandLine": commandLine,
 		"settings": func(s Settings) [][2]string { return s.pairs() },
 		"pairs":    sortedPairs,
+		"style":    styleSheet,
 	}).Parse(pageText)
 	if err != nil {
 		return err

@@ -105,8 +105,11 @@ func (r *running) mixed(ctx context.Context) error {
 	}
 	acks := NewRecorder("acked", s, s.Connections)
 	w.mu.Lock() // the consumers read the clock
-	r.begin(acks, w.delivered, w.delayed)
+	err = r.begin(ctx, acks, w.delivered, w.delayed)
 	w.mu.Unlock()
+	if err != nil {
+		return err
+	}
 	r.generate(ctx, w, acks)
 	r.run.Checks = w.awaitDeliveries(ctx)
 	r.run.Notes = append(r.run.Notes, fmt.Sprintf("only the messages of the %d topics with a consumer can be found", s.Consumers))

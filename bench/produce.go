@@ -1,6 +1,9 @@
 package bench
 
-import "context"
+import (
+	"context"
+	"runtime"
+)
 
 // produceSender sends bodies of the payload over streams.
 type produceSender struct {
@@ -24,7 +27,9 @@ func (r *running) produce(ctx context.Context) error {
 	if err := s.connect(ctx, r); err != nil {
 		return err
 	}
-	r.begin(acks)
+	if err := r.begin(ctx, acks); err != nil {
+		return err
+	}
 	r.generate(ctx, &produceSender{s, body}, acks)
 	return nil
 }
@@ -34,4 +39,8 @@ func (r *running) generate(ctx context.Context, s sender, acks *Recorder) {
 	g := newGenerator(r.settings, s, acks, r.clock)
 	r.ended = g.run(ctx)
 	r.run.Unsent = g.unsent
+	if r.ended > 0 {
+		cores := (processorTime() - r.cpuAtStart).Seconds() / r.clock().Seconds()
+		r.run.Tool.Utilization = round(max(cores/float64(runtime.GOMAXPROCS(0)), g.busy), 2)
+	}
 }

@@ -47,7 +47,9 @@ func (r *running) receive(ctx context.Context) error {
 	defer w.leave()
 	sent, received, acked := NewRecorder("sent", r.settings, r.settings.Connections),
 		NewRecorder("received", r.settings, r.settings.Connections), NewRecorder("acknowledged", r.settings, r.settings.Connections)
-	r.begin(sent, received, acked)
+	if err := r.begin(ctx, sent, received, acked); err != nil {
+		return err
+	}
 	w.sendAll(ctx, sent)
 
 	received.startsAt(r.clock())
@@ -125,9 +127,11 @@ func usualGroup(name string) protocol.SubscriptionGroupConfig {
 }
 
 func (w *leaseWork) leave() {
+	var leaving sync.WaitGroup
 	for _, c := range w.clients {
-		c.close()
+		leaving.Go(c.terminate)
 	}
+	leaving.Wait()
 }
 
 func (w *leaseWork) client(worker int) *simple { return w.clients[worker%len(w.clients)] }

@@ -2,6 +2,7 @@ package bench
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"runtime"
 	"slices"
@@ -27,6 +28,8 @@ type Run struct {
 	Interrupted bool `json:"interrupted,omitempty"`
 	// DeliveryGap is the longest gap in the deliveries of any queue, as Gap is in its acknowledgements.
 	DeliveryGap *Gap `json:"longest_delivery_gap,omitempty"`
+
+	search *Search // that found this run; set only by pairSearches
 }
 
 // Tool is what the tool itself cost.
@@ -34,6 +37,9 @@ type Tool struct {
 	Cores float64 `json:"cores"` // CPU seconds a second, user and system
 	// Late is how long after their intended times an open loop gave messages to the network. It is part of their latency.
 	Late *Latency `json:"late,omitempty"`
+	// Utilization is the share of its cores that the tool used while it sent or, if that is higher, the share of the time
+	// in which the scheduler of an open loop did not wait.
+	Utilization float64 `json:"utilization,omitempty"`
 	// Interference is nil if the run ended in its warm-up.
 	Interference *Interference `json:"interference,omitempty"`
 }
@@ -48,6 +54,8 @@ type Job struct {
 	Faults   []Fault
 	OnPoint  func(Point)
 	OnFault  func(Mark)
+	// Start is when the warm-up begins, after the set-up. The zero time means at once.
+	Start time.Time
 }
 
 // running is a run under way.
@@ -58,6 +66,7 @@ type running struct {
 	faults     []Fault
 	onPoint    func(Point)
 	onFault    func(Mark)
+	startAt    time.Time
 	start      time.Time
 	cpuAtStart time.Duration
 	ended      time.Duration // when sending ended
@@ -80,7 +89,7 @@ func (j *Job) Do(ctx context.Context) (*Run, error) {
 		return nil, err
 	}
 	defer l.close()
-	r := &running{settings: &j.Settings, target: &j.Target, links: l, faults: j.Faults, onPoint: j.OnPoint, onFault: j.OnFault}
+	r := &running{settings: &j.Settings, target: &j.Target, links: l, faults: j.Faults, onPoint: j.OnPoint, onFault: j.OnFault, startAt: j.Start}
 	r.run = Run{Name: j.Settings.Name(), Settings: j.Settings}
 	if l.note != "" {
 		r.run.Notes = append(r.run.Notes, l.note)
@@ -139,13 +148,31 @@ func (r *running) byKind(ctx context.Context) error {
 }
 
 // begin starts the clock of the run and the series of a stream for each name, the first of which is the run's main one.
-func (r *running) begin(streams ...*Recorder) {
+func (r *running) begin(ctx context.Context, streams ...*Recorder) error {
 	runtime.GC() // the garbage of the set-up must not cause a collection during the run
+	if err := r.awaitStart(ctx); err != nil {
+		return err
+	}
 	r.recorders = streams
 	r.start, r.cpuAtStart = time.Now(), processorTime()
 	r.run.Started = r.start.UTC().Truncate(time.Millisecond)
 	r.goBeside(context.Background(), r.sample)
 	r.goBeside(context.Background(), r.watchInterference)
+	return nil
+}
+
+// awaitStart waits for Job.Start. A run that cannot start on time fails, because it would not overlap with the others.
+func (r *running) awaitStart(ctx context.Context) error {
+	if r.startAt.IsZero() {
+		return nil
+	}
+	if late := time.Since(r.startAt); late > 0 {
+		return fmt.Errorf("the set-up ended %v after the start time; choose a later one", late.Round(time.Millisecond))
+	}
+	if pause(ctx, time.Until(r.startAt)); ctx.Err() != nil {
+		return errors.New("interrupted before the start time")
+	}
+	return nil
 }
 
 // sample ends a step of every series at its time, until ctx ends.

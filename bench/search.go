@@ -45,10 +45,10 @@ func (s SLO) String() string {
 }
 
 // Meets says whether a run held the SLO: its latency, from the time at which each message was meant to be sent, within the limit, and nothing failed or left
-// unsent. The text is why not.
+// unsent. With consumers, the latency is that of deliveries, and their backlog must not grow. The text is why not.
 func (s SLO) Meets(r *Run) (ok bool, why string) {
 	m := r.Main()
-	latency := percentile(m.Bars, s.Percent)
+	latency := percentile(r.delivered().Bars, s.Percent)
 	switch {
 	case r.Interrupted:
 		return false, "interrupted"
@@ -56,6 +56,8 @@ func (s SLO) Meets(r *Run) (ok bool, why string) {
 		return false, fmt.Sprintf("%d errors", m.Errors)
 	case r.Unsent > 0:
 		return false, fmt.Sprintf("%d messages could not be sent in time", r.Unsent)
+	case r.backlogGrows():
+		return false, "the backlog grows"
 	case latency > s.Limit.Microseconds():
 		return false, fmt.Sprintf("latency %s", micros(latency))
 	}
@@ -67,6 +69,8 @@ type Search struct {
 	SLO    SLO     `json:"slo"`
 	Best   float64 `json:"best_rate"` // 0: not even the first rate held
 	Trials []Trial `json:"trials"`
+	// Note says why Best is 0, or may be less than the cluster can take.
+	Note string `json:"note,omitempty"`
 }
 
 // Trial is one rate that was tried.
@@ -78,10 +82,14 @@ type Trial struct {
 
 // Text is the result in one line.
 func (s *Search) Text() string {
-	if s.Best == 0 {
-		return fmt.Sprintf("find-max: no rate that was tried meets %v", s.SLO)
+	note := ""
+	if s.Note != "" {
+		note = "; " + s.Note
 	}
-	return fmt.Sprintf("find-max: %s msg/s meet %v (%d trials)", count(int64(s.Best)), s.SLO, len(s.Trials))
+	if s.Best == 0 {
+		return fmt.Sprintf("find-max: no rate that was tried meets %v", s.SLO) + note
+	}
+	return fmt.Sprintf("find-max: %s msg/s meet %v (%d trials)", count(int64(s.Best)), s.SLO, len(s.Trials)) + note
 }
 
 // searchPrecision ends the search: the rates that hold and do not hold are that close.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftmq/raftmq/internal/benchname"
 	"github.com/raftmq/raftmq/internal/units"
 )
 
@@ -107,12 +108,12 @@ const (
 // DefaultTopic is the topic of runs of a kind. Receive has one of its own, as it receives whatever is in it.
 func DefaultTopic(kind Kind) string {
 	if kind == Receive {
-		return "raftmq-bench-receive"
+		return benchname.Base + "-receive"
 	}
 	if kind == Mixed {
-		return "raftmq-bench-mixed"
+		return benchname.Base + "-mixed"
 	}
-	return "raftmq-bench"
+	return benchname.Base
 }
 
 // EnsureDefaults fills zero fields.
@@ -121,7 +122,7 @@ func (s *Settings) EnsureDefaults() {
 	if s.Kind == Mixed {
 		s.ensureMixedDefaults()
 	}
-	setDefault(&s.Group, "raftmq-bench")
+	setDefault(&s.Group, benchname.Base)
 	if s.Queues == 0 {
 		s.Queues, s.anyQueues = 8, true
 	}

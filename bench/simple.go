@@ -105,6 +105,15 @@ func (c *simple) close() {
 	c.conn.Close()
 }
 
+// terminate ends the client's session, as stock clients do. The server would otherwise keep it registered for a while,
+// and so create its consumer group again after a clean-up.
+func (c *simple) terminate() {
+	ctx, cancel := c.request(context.Background(), 0)
+	defer cancel()
+	_, _ = c.api.NotifyClientTermination(ctx, &pb.NotifyClientTerminationRequest{Group: c.group}) // or the session expires
+	c.close()
+}
+
 // asking is the context of a request.
 func (c *simple) asking(ctx context.Context) context.Context {
 	said := []string{"x-mq-client-id", c.id, "x-mq-language", "GO", "x-mq-client-version", "5.1.4", "x-mq-protocol", "v2"}

@@ -121,6 +121,9 @@ func (r *Run) caveats() []string {
 	if i := r.Tool.Interference; i != nil {
 		say("%s", i.text())
 	}
+	if r.Tool.Utilization >= saturatedShare {
+		say("%s", r.Tool.bottleneck())
+	}
 	for _, note := range r.Notes {
 		say("%s", note)
 	}

@@ -35,6 +35,8 @@ type Options struct {
 	UseTLS     bool // whether the member connects to others with TLS; only reported to admin tools
 	// AdminAddress is the "host:port" of the node's HTTP admin port, if it has one. It is only reported to admin tools.
 	AdminAddress string
+	// GRPCAddress is the "host:port" of the node's gRPC port, if it has one. It is only reported to tools.
+	GRPCAddress string
 	// ClientViews overrides Advertised for clients in certain networks. It maps a member's name to a map from the clients' network (CIDR) to the address
 	// that they are told.
 	ClientViews map[string]map[string]string
@@ -237,6 +239,7 @@ func (o *Options) config() *settings.Config {
 		Cluster: o.Cluster, Name: o.Name, Node: o.Node, Advertise: o.Advertise, Advertised: o.Advertised, ClientViews: o.ClientViews, UseTLS: o.UseTLS,
 		FloatingAddress: o.floatingAddress(),
 		AdminAddress:    o.AdminAddress,
+		GRPCAddress:     o.GRPCAddress,
 		NameServers:     o.NameServers, RegisterInterval: o.RegisterInterval, HeartbeatInterval: o.HeartbeatInterval,
 		AutoCreateTopic: o.AutoCreateTopic, AutoCreateGroup: o.AutoCreateGroup, DefaultQueues: o.DefaultQueues, DedupWindow: o.DedupWindow,
 		DelayLevels: o.DelayLevels, MessageBytesMax: o.MessageBytesMax,

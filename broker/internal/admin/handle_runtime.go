@@ -33,13 +33,14 @@ type runtimeInfo struct {
 	disk         func() (total, free int64)
 	started      time.Time
 	adminAddress string
+	grpcAddress  string
 }
 
 func newRuntimeInfo(d *Deps) *runtimeInfo {
 	return &runtimeInfo{
 		state: d.State, status: d.Node.Status, metrics: d.Metrics, longPolls: d.LongPollCount, longPollsMax: d.Config.PullsParkedMax,
 		disk: d.DiskUsage, started: d.Started,
-		adminAddress: d.Config.AdminAddress,
+		adminAddress: d.Config.AdminAddress, grpcAddress: d.Config.GRPCAddress,
 	}
 }
 
@@ -70,7 +71,8 @@ func (a *runtimeInfo) get(r *rpc.Request) error {
 	// raftmq migrate reads these counts; RocketMQ has no such keys.
 	table["timedMessages"] = strconv.FormatInt(msginfo.PendingCount(a.state, message.TimerTopic, state.TimedMessages), 10)
 	table["openTransactions"] = strconv.FormatInt(msginfo.PendingCount(a.state, message.HalfTopic, state.HalfMessages), 10)
-	if a.adminAddress != "" { // for commands that are given only a NameServer
+	table["grpcAddress"] = a.grpcAddress // for raftmq bench receive
+	if a.adminAddress != "" {            // for commands that are given only a NameServer
 		table["adminAddress"] = a.adminAddress
 	}
 	return r.SucceedWith(protocol.KVTable{Table: table})

@@ -15,6 +15,7 @@ type Config struct {
 	FloatingAddress     netip.Addr // the host of Advertise, if it floats
 	UseTLS              bool
 	AdminAddress        string
+	GRPCAddress         string
 
 	NameServers       []string
 	RegisterInterval  time.Duration

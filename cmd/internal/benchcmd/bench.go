@@ -17,11 +17,14 @@ import (
 
 // New returns the command "raftmq bench".
 func New(env command.Environment) *cobra.Command {
-	return command.Group("bench", "Benchmark and verify a raftmq or Apache RocketMQ cluster", `  raftmq bench produce --size 100,1KiB --concurrency 1,16,128
+	return command.Group("bench", "Benchmark and verify a raftmq or Apache RocketMQ cluster", `  raftmq bench versus 10.0.0.1:9876 cluster.hcl
+  raftmq bench e2e --find-max
+  raftmq bench produce --size 100,1KiB --concurrency 1,16,128
   raftmq bench e2e --rate 1000
   raftmq bench failover --dir ./raftmq-dev --out report.html
   raftmq bench compare before.json after.json --fail-if 'p99>+10%'`,
-		newBenchProduce(env), newBenchConsume(env), newBenchEndToEnd(env), newBenchFailover(env), newBenchReceive(env), newBenchMixed(env), newBenchSuite(env), newBenchCompare(env))
+		newBenchProduce(env), newBenchConsume(env), newBenchEndToEnd(env), newBenchFailover(env), newBenchReceive(env), newBenchMixed(env), newBenchSuite(env), newBenchCompare(env),
+		newBenchVersus(env), newBenchMerge(env), newBenchClean(env))
 }
 
 // benchFlags are the flags of every command that makes runs. A list makes a sweep: a run for each combination.
@@ -50,6 +53,10 @@ type benchFlags struct {
 	together, ordered                bool
 	transaction, filter, filterType  string
 
+	search       bool
+	slo, startAt string
+	start        time.Time
+
 	output   string
 	files    []string
 	interval time.Duration
@@ -67,6 +74,7 @@ func (f *benchFlags) add(cmd *cobra.Command, env command.Environment, kind bench
 	if kind != bench.Failover {
 		flags.StringVar(&f.dir, "dir", "", "`DIRECTORY` of a dev cluster")
 		cmd.MarkFlagDirname("dir")
+		flags.StringVar(&f.startAt, "start-at", "", "set up now and start at `TIME`, together with other machines; see raftmq bench merge")
 	}
 	flags.StringVar(&f.cluster, "cluster", "", "`CLUSTER` in which to create the topic (default: all)")
 	flags.StringVarP(&f.topic, "topic", "t", bench.DefaultTopic(kind), "`TOPIC` to use; created if it does not exist")
@@ -117,7 +125,7 @@ func (f *benchFlags) add(cmd *cobra.Command, env command.Environment, kind bench
 		flags.IntVar(&f.liteTopics, "lite-topics", 0, "spread the messages over `N` lite topics; --topic must exist and be of type LITE")
 	case bench.Receive:
 		flags.StringVarP(&f.pullGroup, "consumer-group", "g", "", "consumer `GROUP` that receives the messages; created if it does not exist (default raftmq-bench)")
-		flags.StringVar(&f.endpoint, "endpoint", "127.0.0.1:8081", "`ADDRESS` of the gRPC endpoint")
+		flags.StringVar(&f.endpoint, "endpoint", "127.0.0.1:8081", "`ADDRESS` of the gRPC endpoint; without this flag, a raftmq cluster is asked for its own")
 	case bench.Mixed:
 		f.addMixed(cmd)
 	default:
@@ -127,13 +135,18 @@ func (f *benchFlags) add(cmd *cobra.Command, env command.Environment, kind bench
 	f.addOutput(cmd)
 }
 
-// addOutput adds the flags of what is printed and written.
-func (f *benchFlags) addOutput(cmd *cobra.Command) {
-	formats := []string{"table", "json", "csv", "rocketmq", "html"}
+// addFormats adds the flags that say where a report goes.
+func (f *benchFlags) addFormats(cmd *cobra.Command, formats ...string) {
 	flags := cmd.Flags()
 	flags.StringVarP(&f.output, "output", "o", "table", "output `FORMAT`: "+strings.Join(formats, ", "))
 	command.CompleteFlag(cmd, "output", formats...)
 	flags.StringArrayVar(&f.files, "out", nil, "also write the report to `FILE`, in the format of its extension: .json, .html, .csv or .txt; may be repeated")
+}
+
+// addOutput adds the flags of what is printed and written.
+func (f *benchFlags) addOutput(cmd *cobra.Command) {
+	f.addFormats(cmd, "table", "json", "csv", "rocketmq", "html")
+	flags := cmd.Flags()
 	flags.DurationVar(&f.interval, "interval", 5*time.Second, "interval between progress lines when the output is not a terminal; 0 disables them")
 	flags.BoolVar(&f.quiet, "no-progress", false, "do not show progress")
 	flags.StringVar(&f.label, "label", "", "`TEXT` that describes the run in the report")
@@ -179,6 +192,9 @@ func (f *benchFlags) check() error {
 
 // settings are the runs that the flags ask for: one for each combination of their lists.
 func (f *benchFlags) settings(kind bench.Kind) ([]bench.Settings, error) {
+	if err := f.prepareStart(kind); err != nil {
+		return nil, err
+	}
 	sizes, err := parseEach("--size", f.sizes, parseSize)
 	if err != nil {
 		return nil, err
@@ -204,6 +220,9 @@ func (f *benchFlags) settings(kind bench.Kind) ([]bench.Settings, error) {
 		Delay: bench.Duration{Duration: f.delay}, Together: f.together, Transaction: f.transaction, Filter: f.filter, FilterType: strings.ToLower(f.filterType), Ordered: f.ordered}
 	sweep := bench.Sweep{Sizes: sizes, Concurrency: f.concurrency, Connections: f.connections, Queues: queues, Rates: rates}
 	all := sweep.Runs(base)
+	if f.startAt != "" && (len(all) > 1 || f.search) {
+		return nil, command.Usagef("--start-at starts one run, and cannot be combined with lists of values or --find-max")
+	}
 	for i := range all {
 		if err := all[i].Validate(); err != nil {
 			return nil, command.Usagef("%w", err)
@@ -236,12 +255,12 @@ func parseSize(s string) (int, error) {
 	return int(b), nil
 }
 
-func (f *benchFlags) target() (bench.Target, error) {
-	addresses, _ := f.client.NameServers()
-	login, err := f.client.Login()
+func targetOf(flags *command.Client, cluster string) (bench.Target, error) {
+	addresses, _ := flags.NameServers()
+	login, err := flags.Login()
 	if err != nil {
 		return bench.Target{}, err
 	}
-	dial, err := f.client.Dialer()
-	return bench.Target{NameServers: []string{addresses}, Cluster: f.cluster, Dial: dial, AccessKey: login.AccessKey, SecretKey: login.SecretKey}, err
+	dial, err := flags.Dialer()
+	return bench.Target{NameServers: []string{addresses}, Cluster: cluster, Dial: dial, AccessKey: login.AccessKey, SecretKey: login.SecretKey}, err
 }

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// heapGrowthPercent lets the default mixed workload run without a garbage collection. Each would scan the stacks
-	// of all its consumers, and delay their messages. The small heaps of other workloads stay small.
+	// heapGrowthPercent makes garbage collections rare in the mixed workload, where each scans the stacks of all
+	// consumers and delays their messages. The small heaps of other workloads stay small.
 	heapGrowthPercent = 1500
 	// assumedMemory applies if the operating system does not say how much is available.
 	assumedMemory = 8 << 30

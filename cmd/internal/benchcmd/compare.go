@@ -18,12 +18,14 @@ func newBenchCompare(env command.Environment) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "compare A.json B.json",
 		Short: "Compare two benchmark reports and detect regressions",
-		Long: `Compare the runs that have the same name in two JSON reports.
+		Long: `Compare the runs that have the same name in two JSON reports, or the capacities that --find-max found. One pair
+of runs cannot tell a difference from noise; raftmq bench versus measures two clusters in several rounds.
 
 --fail-if takes a metric, a direction and a limit. The limit is a percentage change from A (p99>+10%,
 rate<-5%) or an absolute value in B (p99>12ms, lost>0). The exit code is 1 if any condition is met.
 
-Metrics: rate, mbps, mean, p50, p90, p99, p99.9, p99.99, max, errors, gap, lost, duplicates, cores.`,
+Metrics: rate, mbps, mean, p50, p90, p99, p99.9, p99.99, max, errors, gap, lost, duplicates, cores, capacity.
+The streams delivered, delayed, received and acknowledged have rate, p50, p99, p99.9 and max, as in delivered-p99.`,
 		Example: "  raftmq bench compare before.json after.json --fail-if 'p99>+10%' --fail-if 'rate<-5%'",
 		Args:    command.Usage(cobra.ExactArgs(2)),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -65,6 +67,9 @@ func readReport(file string) (*bench.Report, error) {
 		return nil, err
 	}
 	r, err := bench.ReadReport(strings.NewReader(config.PlainText(text)))
+	if err != nil && strings.Contains(config.PlainText(text), `"raftmq_bench_versus"`) {
+		return nil, fmt.Errorf("%s is a comparison from raftmq bench versus, not a report of one cluster", file)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
@@ -82,6 +87,9 @@ func compareReports(cmd *cobra.Command, output *command.Output, a, b *bench.Repo
 	}
 	for _, name := range unmatched {
 		fmt.Fprintf(cmd.ErrOrStderr(), "only in one report: %s\n", name)
+	}
+	for _, text := range bench.CompareWarnings(a, b) {
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", command.Plain(text))
 	}
 	var failed []string
 	for _, d := range all {

@@ -11,6 +11,9 @@
 // cluster or runs the user's commands. compare.go compares two reports. RocketMQOptions translates the options of
 // RocketMQ's benchmark scripts before the command line is parsed.
 //
+// versus.go compares two running clusters, merge.go adds up the reports of several generators, and clean.go deletes
+// what benchmarks have created.
+//
 // # Concurrency
 //
 // Runs execute one after the other. One goroutine injects all faults of a run.

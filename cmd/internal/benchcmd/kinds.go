@@ -2,6 +2,7 @@ package benchcmd
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -10,40 +11,27 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 )
 
+// The default latency limits of a search for the highest rate.
+const sendSLO, endToEndSLO = "p99=10ms", "p99=100ms"
+
 func newBenchProduce(env command.Environment) *cobra.Command {
-	f := &benchFlags{warmup: 2 * time.Second}
-	var findMax bool
-	var slo string
-	cmd := &cobra.Command{
+	return benchCommand(env, bench.Produce, 2*time.Second, &cobra.Command{
 		Use:   "produce",
 		Short: "Measure send throughput and latency",
 		Long: `Send messages and measure the time until each is acknowledged.
 
 Without --rate the benchmark is a closed loop with --concurrency messages in flight. With --rate it sends on a
 fixed schedule and measures latency from the intended send time, so a stall counts against every message that
-it delays. Lists of values (--size 100,1KiB) produce one run per combination.`,
+it delays. Lists of values (--size 100,1KiB) produce one run per combination.
+
+--find-max measures sends alone. For the capacity with consumers, use raftmq bench e2e --find-max.`,
 		Example: `  raftmq bench produce
   raftmq bench produce --size 100,1KiB --concurrency 1,16,128,1024 --out sweep.html
   raftmq bench produce --rate 5000 --duration 60s
   raftmq bench produce --find-max --slo p99=10ms
   raftmq bench produce --transaction commit
   raftmq bench produce --messages 1000000 --delay 24h`,
-		Args: command.Usage(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			settings, err := f.settings(bench.Produce)
-			if err != nil {
-				return err
-			}
-			if findMax {
-				return f.findMax(cmd, settings, slo)
-			}
-			return f.run(cmd, plan(settings))
-		},
-	}
-	f.add(cmd, env, bench.Produce)
-	cmd.Flags().BoolVar(&findMax, "find-max", false, "search for the highest rate that meets --slo, starting at --rate (default 1000)")
-	cmd.Flags().StringVar(&slo, "slo", "p99=10ms", "latency `LIMIT` for --find-max, such as p99=10ms or max=1s")
-	return cmd
+	})
 }
 
 // plan is a list of runs that make no faults.
@@ -78,8 +66,12 @@ are both measured from the intended send time, on the same clock. With --delay, 
 from the scheduled delivery time.
 
 Every acknowledged message must arrive at the offset given in its acknowledgement. The exit code is 1 if a
-message is lost, at the wrong offset, out of order or delivered early.`,
+message is lost, at the wrong offset, out of order or delivered early.
+
+--find-max searches for the capacity: the highest rate at which no send fails, the backlog does not grow, and
+the end-to-end latency meets --slo. The exit code is 1 if that limit is out of reach.`,
 		Example: `  raftmq bench e2e --rate 1000
+  raftmq bench e2e --find-max --slo p99=50ms
   raftmq bench e2e --rate 1000,5000 --size 100,1KiB --out e2e.json
   raftmq bench e2e --messages 50000 --delay 30s --together`,
 	})
@@ -106,15 +98,22 @@ func benchCommand(env command.Environment, kind bench.Kind, warmup time.Duration
 		if err != nil {
 			return err
 		}
+		if f.search {
+			return f.findMax(cmd, settings)
+		}
 		return f.run(cmd, plan(settings))
 	}
 	f.add(cmd, env, kind)
+	if slo, ok := map[bench.Kind]string{bench.Produce: sendSLO, bench.EndToEnd: endToEndSLO}[kind]; ok {
+		cmd.Flags().BoolVar(&f.search, "find-max", false, "search for the highest rate that meets --slo, starting at --rate (default 1000)")
+		cmd.Flags().StringVar(&f.slo, "slo", slo, "latency `LIMIT` for --find-max, such as p99=10ms or max=1s")
+	}
 	return cmd
 }
 
 // findMax makes runs at rates that close in on the highest one that holds the SLO. The report has the best run, or the last if none held.
-func (f *benchFlags) findMax(cmd *cobra.Command, settings []bench.Settings, slo string) error {
-	limit, err := bench.ParseSLO(slo)
+func (f *benchFlags) findMax(cmd *cobra.Command, settings []bench.Settings) error {
+	limit, err := bench.ParseSLO(f.slo)
 	if err != nil {
 		return command.Usagef("--slo: %w", err)
 	}
@@ -130,26 +129,17 @@ func (f *benchFlags) findMax(cmd *cobra.Command, settings []bench.Settings, slo 
 		}
 	}
 	return f.report(cmd, func(ctx context.Context, b *benchSession) error {
-		var best, last *bench.Run
-		search, err := bench.FindMax(ctx, limit, s.Rate, func(rate float64) (bool, string, error) {
-			s.Rate = rate
-			r, err := b.one(ctx, benchRun{settings: s})
-			if err != nil {
-				return false, "", err
-			}
-			ok, why := limit.Meets(r)
-			if last = r; ok {
-				best = r
-			}
-			b.say("%.0f msg/s: %s", rate, why)
-			return ok, why, nil
-		})
-		b.report.Search = search
-		if best == nil {
-			best = last
+		capacity := bench.CapacitySearch{SLO: limit, Settings: s,
+			Run: func(ctx context.Context, s bench.Settings) (*bench.Run, error) {
+				return b.one(ctx, benchRun{settings: s})
+			},
+			OnTrial: func(t bench.Trial) { b.say("%.0f msg/s: %s", t.Rate, t.Why) }}
+		search, run, err := capacity.Do(ctx)
+		if b.report.Search = search; run != nil {
+			b.report.Runs = append(b.report.Runs, *run)
 		}
-		if best != nil {
-			b.report.Runs = append(b.report.Runs, *best)
+		if err == nil && ctx.Err() == nil && search.Best == 0 {
+			return fmt.Errorf("--slo %v: %s", limit, search.Note)
 		}
 		return err
 	})

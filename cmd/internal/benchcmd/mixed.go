@@ -18,8 +18,8 @@ topic gets 1/n of the traffic of the first. The consumers poll and commit as the
 in 20 is delayed by 5 s, and the first delivery of one in 100 fails.
 
 The command reports the latency of acknowledgements and deliveries. Measure the servers' CPU, memory and disk
-writes while it runs. The topics and consumer groups stay afterwards. The exit code is 1 if a consumer does not
-get an acknowledged message.`,
+writes while it runs. The topics and consumer groups stay until raftmq bench clean deletes them. The exit code
+is 1 if a consumer does not get an acknowledged message.`,
 		Example: `  raftmq bench mixed
   raftmq bench mixed --topics 200 --consumers 50 --rate 500 --duration 30s`,
 	})

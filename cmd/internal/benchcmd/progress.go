@@ -22,7 +22,6 @@ type benchProgress struct {
 	interval time.Duration
 
 	settings *bench.Settings
-	began    time.Time
 
 	mu     sync.Mutex
 	bar    *progressbar.ProgressBar
@@ -42,7 +41,7 @@ func newBenchProgress(f *benchFlags, cmd *cobra.Command) *benchProgress {
 }
 
 func (p *benchProgress) begin(s *bench.Settings) {
-	p.settings, p.began, p.points = s, time.Now(), nil
+	p.settings, p.points = s, nil
 	if total := s.Warmup.Duration + s.Duration.Duration; p.out != nil && p.terminal {
 		p.bar = progressbar.NewOptions64(max(total.Milliseconds(), -1), progressbar.OptionSetWriter(p.out), progressbar.OptionClearOnFinish(),
 			progressbar.OptionSetWidth(20), progressbar.OptionSetPredictTime(false), progressbar.OptionSetDescription(s.Name()))
@@ -69,7 +68,7 @@ func (p *benchProgress) point(point bench.Point) {
 	case p.out == nil:
 	case p.bar != nil:
 		p.bar.Describe(fmt.Sprintf("%s  %s", p.settings.Name(), progressText(sum)))
-		p.bar.Set64(min(time.Since(p.began).Milliseconds(), max(p.bar.GetMax64(), 0)))
+		p.bar.Set64(min(int64(sum.At*1000), max(p.bar.GetMax64(), 0)))
 	default:
 		fmt.Fprintf(p.out, "%6.1fs  %s  %s\n", sum.At, p.settings.Name(), progressText(sum))
 	}

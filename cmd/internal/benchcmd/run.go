@@ -18,6 +18,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/invocation"
+	"github.com/raftmq/raftmq/internal/benchname"
 )
 
 // benchRun is a run to make.
@@ -41,6 +42,9 @@ func (f *benchFlags) run(cmd *cobra.Command, runs []benchRun) error {
 			if ctx.Err() != nil {
 				return nil
 			}
+			if r.settings.Kind == bench.Receive && !cmd.Flags().Changed("endpoint") {
+				r.settings.Endpoint = cmp.Or(b.target.FindEndpoint(ctx), f.endpoint)
+			}
 			done, err := b.one(ctx, r)
 			if err != nil {
 				return err
@@ -55,7 +59,7 @@ func (f *benchFlags) run(cmd *cobra.Command, runs []benchRun) error {
 // interrupt ends the process. The error of a report with a broken guarantee, in which nothing succeeded or a fault could not be made, has exit
 // code 1.
 func (f *benchFlags) report(cmd *cobra.Command, measure func(context.Context, *benchSession) error) error {
-	target, err := f.target()
+	target, err := targetOf(&f.client, f.cluster)
 	if err != nil {
 		return err
 	}
@@ -66,6 +70,12 @@ func (f *benchFlags) report(cmd *cobra.Command, measure func(context.Context, *b
 	b := &benchSession{flags: f, target: target, progress: newBenchProgress(f, cmd)}
 	b.report = bench.Report{Command: append([]string{"raftmq"}, f.env.Args[1:]...), Label: f.label, Started: time.Now().UTC().Truncate(time.Second),
 		Environment: bench.DescribeHost(f.probeDir, invocation.Version())}
+	if !f.start.IsZero() {
+		b.say("the run starts in %v", time.Until(f.start).Round(time.Second))
+	}
+	if cmd.Name() != string(bench.Consume) && !benchname.IsTopic(f.topic) {
+		b.say("the messages in %s are kept like those of an application; without --topic, they never hold the log", f.topic)
+	}
 	err = measure(ctx, b)
 	if len(b.report.Runs) == 0 {
 		return f.explain(err)
@@ -116,7 +126,7 @@ func (b *benchSession) one(ctx context.Context, r benchRun) (*bench.Run, error) 
 	r.settings.EnsureDefaults()
 	b.progress.begin(&r.settings)
 	defer b.progress.end()
-	job := bench.Job{Target: b.target, Settings: r.settings, Faults: r.faults, OnPoint: b.progress.point, OnFault: b.progress.fault}
+	job := bench.Job{Target: b.target, Settings: r.settings, Faults: r.faults, OnPoint: b.progress.point, OnFault: b.progress.fault, Start: b.flags.start}
 	done, err := job.Do(ctx)
 	if err != nil {
 		return nil, err

@@ -51,6 +51,7 @@ func brokerOptions(c *config.Config, g *config.Broker, node string) (broker.Opti
 		ClientViews:       views,
 		UseTLS:            c.TLS.BetweenNodes,
 		AdminAddress:      c.DialAdmin(node),
+		GRPCAddress:       c.DialGRPC(node),
 		Limits:            limits(g.Limits),
 		NameServers:       c.Namesrv.Addrs,
 		RegisterSecret:    secret,

@@ -1,0 +1,72 @@
+package bench
+
+import (
+	"math"
+	"math/rand/v2"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestWarmUpLastsUntilTheRateIsSteady(t *testing.T) {
+	for name, tt := range map[string]struct {
+		rates  []float64
+		steady bool
+	}{
+		"a warm system":                {[]float64{100, 104, 98}, true},
+		"one that pauses on its climb": {[]float64{10, 50, 52, 100, 103, 101}, true},
+		"one that never settles":       {[]float64{10, 20, 30, 40, 50, 60, 70}, false},
+		"one that takes nothing":       {make([]float64, 7), false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			rates, steady, err := WarmUp(7*time.Second, func() (float64, error) {
+				defer time.Sleep(time.Second)
+				return tt.rates[time.Since(began)/time.Second], nil
+			})
+			if err != nil || steady != tt.steady || len(rates) != len(tt.rates) {
+				t.Errorf("%s: steady %t after %v, %v", name, steady, rates, err)
+			}
+		})
+	}
+}
+
+func TestVerdicts(t *testing.T) {
+	for _, tt := range []struct {
+		unit string
+		a, b []float64
+		want string
+	}{
+		{rateUnit, []float64{95, 100, 105}, []float64{190, 200, 210}, "B is better: 2.0 times the rate"},
+		{latencyUnit, []float64{95, 100, 105}, []float64{190, 200, 210}, "A is better: B takes 2.0 times as long"},
+		{latencyUnit, []float64{100, 150, 200, 300, 900}, []float64{4, 5, 5, 5, 6}, "B is better: A takes 40.0 times as long"},
+		{rateUnit, []float64{95, 100, 105}, []float64{0, 0, 0}, "A is better"},
+		{rateUnit, []float64{95, 100, 195}, []float64{190, 200, 210}, "no difference"},
+		{rateUnit, []float64{70, 100, 105}, []float64{110, 120, 130}, "no difference"},
+		{rateUnit, []float64{100, 100, 100}, []float64{104, 104, 104}, "no difference"},
+		{rateUnit, []float64{0, 0, 0}, []float64{0, 0, 0}, "no difference"},
+		{rateUnit, []float64{100, 100, 100}, []float64{900, 900}, "too few rounds to tell"},
+	} {
+		if _, got := (Result{Unit: tt.unit, A: SpreadOf(tt.a), B: SpreadOf(tt.b)}).judge(); got != tt.want {
+			t.Errorf("%v and %v %s: %q, want %q", tt.a, tt.b, tt.unit, got, tt.want)
+		}
+	}
+}
+
+func TestNoiseIsRarelyCalledADifference(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	measure := func(rounds int) Spread {
+		return SpreadOf(valuesOf(make([]int, rounds), func(int) float64 { return math.Exp(random.NormFloat64() / 2) }))
+	}
+	for rounds := 1; rounds <= 6; rounds++ {
+		wrong := 0
+		for range 10_000 {
+			if better, _ := (Result{A: measure(rounds), B: measure(rounds)}).judge(); better != "" {
+				wrong++
+			}
+		}
+		if wrong >= 100 {
+			t.Errorf("with %d rounds, %d of 10,000 comparisons of equal systems found a difference", rounds, wrong)
+		}
+	}
+}

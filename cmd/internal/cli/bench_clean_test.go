@@ -1,0 +1,64 @@
+package cli
+
+import (
+	"bufio"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/cmd/internal/commandtest"
+)
+
+func TestBenchmarksLeaveNothingBehind(t *testing.T) {
+	c := commandtest.NewCluster(t, 1)
+	c.MustClient("topic", "create", "raftmq-bench-results")
+	c.MustClient("group", "create", "raftmq-benchmark")
+	wantOnlyTheUsers := func(t *testing.T) {
+		t.Helper()
+		commandtest.Eventually(t, "only the user's topic and consumer group are left", func() bool {
+			names := c.MustClient("topic", "list") + c.MustClient("group", "list")
+			return strings.Count(names, "raftmq-bench") == 2 && strings.Contains(names, "-results") && strings.Contains(names, "benchmark")
+		})
+	}
+
+	t.Run("clean", func(t *testing.T) {
+		for _, args := range []string{"e2e", "receive", "mixed --topics 3", "produce --topic load"} { // receive has to find its endpoint
+			c.MustClient(strings.Fields("bench " + args + " --messages 5 --timeout 1m")...)
+		}
+		for _, args := range []string{"bench clean --dry-run", "bench clean"} {
+			if out := c.MustClient(strings.Fields(args)...); !strings.Contains(out, "5 topics and 4 consumer groups") {
+				t.Errorf("%s: %s", args, out)
+			}
+		}
+		if r := c.Client("bench", "clean", "--topic", "load"); r.Code != command.ExitUsage || !strings.Contains(r.Stderr, "topic load\n") {
+			t.Errorf("a name of the user's needs a confirmation: %+v", r)
+		}
+		if out := c.MustClient("bench", "clean", "--topic", "load", "--yes"); !strings.Contains(out, "deleted 1 topic ") {
+			t.Errorf("got %s", out)
+		}
+		wantOnlyTheUsers(t)
+	})
+	t.Run("an interrupted comparison", func(t *testing.T) {
+		cmd := exec.CommandContext(t.Context(), commandtest.Program(t), "bench", "versus", c.Namesrv, c.Dir, "--duration", "1s", "--size", "24",
+			"--timeout", "1m", "--out", filepath.Join(t.TempDir(), "report.html"))
+		progress, err := cmd.StderrPipe()
+		if err == nil {
+			err = cmd.Start()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		for lines := bufio.NewScanner(progress); lines.Scan() && !strings.Contains(lines.Text(), "msg/s"); {
+			t.Log(lines.Text())
+		}
+		cmd.Process.Signal(os.Interrupt)
+		if rest, _ := io.ReadAll(progress); cmd.Wait() == nil || !strings.Contains(string(rest), "interrupted before") {
+			t.Errorf("got %s", rest)
+		}
+		wantOnlyTheUsers(t)
+	})
+}
