@@ -1,41 +1,25 @@
 package main
 
 import (
-	"encoding/json"
+	"bytes"
 	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 	"time"
-)
 
-// deliveredShareMin is the part of the offered rate that a system must deliver to keep up.
-const deliveredShareMin = 0.9
+	"github.com/raftmq/raftmq/bench"
+)
 
 // A load takes samples of length d from a system. Each sample follows a third of that time under the same load.
 type load func(s *system, d time.Duration) error
 
-// benchRun is the part of a run in a report of "raftmq bench" that the samples need.
-type benchRun struct {
-	Started  time.Time
-	Streams  []benchStream
-	Failures map[string]int
-	Unsent   float64
+func sampleOf(s bench.Stream, section string, level int) sample {
+	return sample{Section: section, Level: level, Rate: s.Rate, P99: float64(s.Latency.P99) / 1000,
+		Failed: float64(s.Errors) / float64(max(1, s.Messages+s.Errors))}
 }
 
-type benchStream struct {
-	Messages, Errors float64
-	Rate             float64 `json:"messages_per_second"`
-	Latency          struct {
-		P99 float64 `json:"p99_us"`
-	}
-}
-
-func (b benchStream) sample(section string, level int) sample {
-	return sample{Section: section, Level: level, Rate: b.Rate, P99: b.Latency.P99 / 1000, Failed: b.Errors / max(1, b.Messages+b.Errors)}
-}
-
-func (r *runner) bench(s *system, d time.Duration, kind string, flags ...string) (*benchRun, error) {
+func (r *runner) bench(s *system, d time.Duration, kind string, flags ...string) (*bench.Run, error) {
 	args := []string{"bench", kind, "-n", s.nameServer, "-t", kind, "--warmup", (d / 3).String(), "--duration", d.String(), "--no-progress", "-o", "json"}
 	planned := 3 * d
 	if kind == mixedSection {
@@ -45,8 +29,11 @@ func (r *runner) bench(s *system, d time.Duration, kind string, flags ...string)
 	if err != nil {
 		return nil, err
 	}
-	var report struct{ Runs [1]benchRun }
-	return &report.Runs[0], json.Unmarshal(out, &report)
+	report, err := bench.ReadReport(bytes.NewReader(out))
+	if err != nil {
+		return nil, err
+	}
+	return &report.Runs[0], nil
 }
 
 // withProducer starts a Java producer, and calls use for each number of threads.
@@ -146,36 +133,22 @@ func (r *runner) steady(s *system, d time.Duration) error {
 	if err != nil {
 		return err
 	}
-	return r.record(s, run.Streams[0].sample(sendLatencySection, steadyRate), run.Streams[1].sample(latencySection, steadyRate))
+	return r.record(s, sampleOf(run.Streams[0], sendLatencySection, steadyRate), sampleOf(run.Streams[1], latencySection, steadyRate))
 }
 
-// curve raises the offered load until the system falls behind. The higher rates then count as overloaded too.
-func (r *runner) curve(s *system, d time.Duration) (err error) {
-	var x sample
-	for _, rate := range offeredRates {
-		if x.Overloaded {
-			x = sample{Section: curveSection, Level: rate, Overloaded: true}
-		} else if x, err = r.offer(s, d, rate); err != nil {
-			return err
+// curve raises the offered load until the system falls behind.
+func (r *runner) curve(s *system, d time.Duration) error {
+	points, err := bench.MeasureCurve(offeredRates, func(rate float64) (*bench.Run, error) {
+		run, err := r.bench(s, d, "e2e", "--rate", fmt.Sprint(rate), "--step", (d / 6).String())
+		if err != nil && strings.Contains(err.Error(), "nothing was measured") { // every send was refused or came too late
+			return &bench.Run{Streams: []bench.Stream{{}}}, nil
 		}
-		if err := r.record(s, x); err != nil {
-			return err
-		}
+		return run, err
+	})
+	for _, p := range points {
+		err = errors.Join(err, r.record(s, sample{Section: curveSection, Level: int(p.Rate), P99: float64(p.P99) / 1000, Overloaded: p.Overloaded}))
 	}
-	return nil
-}
-
-func (r *runner) offer(s *system, d time.Duration, rate int) (sample, error) {
-	run, err := r.bench(s, d, "e2e", "--rate", strconv.Itoa(rate))
-	if err != nil && strings.Contains(err.Error(), "nothing was measured") { // every send was refused or came too late
-		return sample{Section: curveSection, Level: rate, Overloaded: true}, nil
-	}
-	if err != nil {
-		return sample{}, err
-	}
-	sent, x := run.Streams[0], run.Streams[1].sample(curveSection, rate)
-	x.Overloaded = x.P99 > latencyMillisMax || x.Rate < deliveredShareMin*float64(rate) || sent.Errors+run.Unsent > failedShareMax*sent.Messages
-	return x, nil
+	return err
 }
 
 func (r *runner) pop(s *system, d time.Duration) error {
@@ -184,7 +157,7 @@ func (r *runner) pop(s *system, d time.Duration) error {
 	if err != nil {
 		return err
 	}
-	return r.record(s, run.Streams[1].sample(popSection, popsInFlight), run.Streams[2].sample(ackSection, popsInFlight))
+	return r.record(s, sampleOf(run.Streams[1], popSection, popsInFlight), sampleOf(run.Streams[2], ackSection, popsInFlight))
 }
 
 func (r *runner) generator(s *system, d time.Duration) error {
@@ -193,7 +166,7 @@ func (r *runner) generator(s *system, d time.Duration) error {
 		if err != nil {
 			return err
 		}
-		if err := r.record(s, run.Streams[0].sample(generatorSection, n)); err != nil {
+		if err := r.record(s, sampleOf(run.Streams[0], generatorSection, n)); err != nil {
 			return err
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/raftmq/raftmq/bench"
 )
 
 // mixedSetUp is the time that "raftmq bench mixed" may need before and after its load.
@@ -32,11 +34,11 @@ func usageOf(s *system) usage {
 // mixed measures what the servers use under "raftmq bench mixed". Only the report says when its set-up ended, so the
 // usage is read every second, and the measured period is cut out afterwards.
 func (r *runner) mixed(s *system, d time.Duration) error {
-	var run *benchRun
+	var run *bench.Run
 	ended := make(chan error)
 	go func() {
 		var err error
-		run, err = r.bench(s, d, mixedSection)
+		run, err = r.bench(s, d, mixedSection, "-g", mixedSection) // brokers do less for the tool's own names
 		ended <- err
 	}()
 	tick := time.NewTicker(time.Second)
@@ -55,14 +57,14 @@ func (r *runner) mixed(s *system, d time.Duration) error {
 	}
 }
 
-func (r *runner) recordMixed(s *system, run *benchRun, measured []usage) error {
+func (r *runner) recordMixed(s *system, run *bench.Run, measured []usage) error {
 	if len(measured) < 2 {
 		return errors.New("a sample of the mixed workload must last a few seconds")
 	}
 	first, last := measured[0], measured[len(measured)-1]
 	seconds, sent := last.at.Sub(first.at).Seconds(), run.Streams[0]
-	x := run.Streams[1].sample(mixedSection, 0)
-	x.Failed = (sent.Errors + run.Unsent) / max(1, sent.Messages+sent.Errors+run.Unsent)
+	x := sampleOf(run.Streams[1], mixedSection, 0)
+	x.Failed = float64(sent.Errors+run.Unsent) / float64(max(1, sent.Messages+sent.Errors+run.Unsent))
 	x.Cores, x.Compiling = (last.cpu-first.cpu)/1e6/seconds, (last.compiling-first.compiling)/max(1, last.cpu-first.cpu)
 	x.Written = (last.bytesWritten - first.bytesWritten) / (1 << 20) / seconds
 	for _, u := range measured {

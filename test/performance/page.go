@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/raftmq/raftmq/bench"
 )
 
 const (
@@ -191,7 +193,7 @@ func (r *results) cell(system string, f figure) string {
 		text += "†"
 	}
 	f.value = func(x sample) float64 { return x.Compiling }
-	if shares := r.values(system, f); len(shares) > 0 && median(shares) > compilingShareMax {
+	if bench.SpreadOf(r.values(system, f)).Median > compilingShareMax {
 		text += "‡"
 	}
 	return text
@@ -210,13 +212,14 @@ func (r *results) rounds(system string, figures ...figure) string {
 }
 
 func summary(values []float64, spread bool) string {
+	s := bench.SpreadOf(values)
 	switch {
 	case len(values) == 0:
 		return "–"
 	case len(values) == 1 || !spread:
-		return number(median(values))
+		return number(s.Median)
 	}
-	return fmt.Sprintf("%s (%s–%s)", number(median(values)), number(slices.Min(values)), number(slices.Max(values)))
+	return fmt.Sprintf("%s (%s–%s)", number(s.Median), number(s.Min), number(s.Max))
 }
 
 // number keeps at most three significant digits.

@@ -9,10 +9,11 @@ import (
 	"os"
 	"regexp"
 	"runtime"
-	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/raftmq/raftmq/bench"
 )
 
 // failuresMax is how often a system's start, or one of its loads, may fail in a row before it is left out.
@@ -92,14 +93,13 @@ func runPlan(o *options, work string) error {
 }
 
 func (r *runner) runRounds(turns []*turn, only *regexp.Regexp, rounds int, d time.Duration) {
-	for range rounds {
+	for round := range rounds {
 		r.round++
-		for _, t := range turns {
+		for _, t := range bench.Turns(round, turns) {
 			if only.MatchString(t.system.name) {
 				r.take(t, d)
 			}
 		}
-		slices.Reverse(turns[1:]) // so that no system always follows the same one
 	}
 }
 

@@ -40,15 +40,14 @@ const (
 	steadyRate        = 1000
 	popsInFlight      = 128
 	e2eThreads        = 128
-	latencyMillisMax  = 1000 // a higher p99 means overload
-	failedShareMax    = 0.01 // a higher share of failed requests means overload, and is marked in tables
+	failedShareMax    = 0.01 // a higher share of failed requests is marked in tables
 	compilingShareMax = 0.1  // a higher median share means that a JVM was not warm, and is marked in tables
 )
 
 var (
 	threadCounts  = []int{1, 16, 128}
 	sendsInFlight = []int{16, 1024}
-	offeredRates  = []int{500, 2000, 5000, 10000, 20000, 40000}
+	offeredRates  = []float64{500, 2000, 5000, 10000, 20000, 40000}
 )
 
 // setting is the first line of the results file.
@@ -133,9 +132,4 @@ func (r *results) ratios(other string, f figure) (ratios []float64) {
 		}
 	}
 	return ratios
-}
-
-func median(values []float64) float64 {
-	sorted := slices.Sorted(slices.Values(values))
-	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]) / 2
 }

@@ -2,15 +2,14 @@ package main
 
 import (
 	"log"
-	"math"
 	"time"
+
+	"github.com/raftmq/raftmq/bench"
 )
 
 const (
 	warmUpStep = 10 * time.Second
-	// A JVM is steady when its rate has changed by less than steadyChangeMax in a step, and its compilers have taken less
-	// than steadyCompilingMax of its CPU time.
-	steadyChangeMax    = 0.1
+	// A JVM is not steady while its compilers take more than steadyCompilingMax of its CPU time.
 	steadyCompilingMax = compilingShareMax / 2
 )
 
@@ -29,18 +28,16 @@ func (r *runner) warmProducer(s *system, protocol, address string, d time.Durati
 
 // untilSteady gives up after the time of -warm-up-max. The tables then mark the samples of a JVM that still compiles.
 func (r *runner) untilSteady(s *system, threads int) error {
-	var last sample
-	for start := time.Now(); time.Since(start) < r.warmUpMax; {
+	_, steady, err := bench.WarmUp(r.warmUpMax, func() (float64, error) {
 		x, err := r.sampleSends(s, threads, warmUpStep, sample{})
-		if err != nil {
-			return err
-		}
 		log.Printf("%s: %.0f messages a second, %.0f %% of the CPU time in compilers", s.name, x.Rate, 100*x.Compiling)
-		if x.Compiling < steadyCompilingMax && math.Abs(x.Rate-last.Rate) < steadyChangeMax*x.Rate {
-			return nil
+		if x.Compiling > steadyCompilingMax {
+			return 0, err
 		}
-		last = x
+		return x.Rate, err
+	})
+	if err == nil && !steady {
+		log.Printf("%s: not steady after %v", s.name, r.warmUpMax)
 	}
-	log.Printf("%s: not steady after %v", s.name, r.warmUpMax)
-	return nil
+	return err
 }
