@@ -101,7 +101,7 @@ func (s *Side) Topics() (live, backlog string) { return s.Group(), s.Group() + "
 // AwaitLongPolls waits until the side's consumer group can be deleted for good. RocketMQ serves expired long polls
 // every five seconds, even those of closed connections, and that creates their consumer group again.
 func (s *Side) AwaitLongPolls(ctx context.Context) {
-	if slices.ContainsFunc(s.Brokers, Broker.isRocketMQ) {
+	if slices.ContainsFunc(s.Brokers, func(b Broker) bool { return b.RaftmqVersion == "" }) {
 		pause(ctx, holdTime+6*time.Second)
 	}
 }
