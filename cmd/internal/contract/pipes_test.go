@@ -172,23 +172,20 @@ func TestProduceKeepsAKeyInItsQueueWhenItCreatesTheTopic(t *testing.T) {
 	})
 }
 
-// The error accounts for every message: those before the refused one are stored, and so are the later ones that it
-// lists.
-func TestProduceSaysWhatWasSentBeforeAndAfterARefusal(t *testing.T) {
+func TestProduceStopsAtARefusedMessage(t *testing.T) {
 	simulate(t, simcluster.Shared(1, 1), func(c cluster) {
-		c.must("topic create orders --queues 2")
-		for wrong, refusal := range map[string]bool{
-			`{"body":"x","properties":{"TIMER_DEL_UNIQKEY":""}}`: false, `{"body":"x","properties":{"_SYS_MSG_PRIORITY_":"3"}}`: true,
+		for i, refused := range []struct{ flags, message string }{
+			{"", `{"body":"x","properties":{"TIMER_DEL_UNIQKEY":""}}`},
+			{"", `{"body":"x","keys":"k","properties":{"_SYS_MSG_PRIORITY_":"3"}}`},
+			{"", `{"body":"x","keys":"k","properties":{"INNER_NUM":"2"}}`},
+			{"--compacted", `{"body":"x"}`},
 		} {
-			c.must("topic trim orders --to last --yes")
-			out, err := c.runWithInput("topic produce orders -i json -o json", strings.NewReader(numbered(100, 0)+wrong+numbered(50, 0)))
+			topic := fmt.Sprint("orders", i)
+			c.must("topic create " + topic + " --queues 4 " + refused.flags)
+			out, err := c.runWithInput("topic produce -i json -o json "+topic, strings.NewReader(numbered(100, 100)+refused.message+numbered(50, 50)))
 			c.Refused(err, "message 101 of the input")
-			want := 100
-			if _, ranges, found := strings.Cut(err.Error(), "were sent too: "); found && refusal {
-				want += len(strings.Split(ranges, ", ")) // the messages of the other queue, so no two are neighbours
-			}
-			if stored := c.decodeLines(c.must("topic consume -e -o json orders")); len(stored) != want || len(c.decodeLines(out)) != want {
-				c.T.Errorf("%d messages are stored and %d reported, after: %v", len(stored), len(c.decodeLines(out)), err)
+			if stored := c.decodeLines(c.must("topic consume -e -o json " + topic)); len(stored) != 100 || len(c.decodeLines(out)) != 100 {
+				c.T.Errorf("%d messages are stored and %d printed, after: %v", len(stored), len(c.decodeLines(out)), err)
 			}
 		}
 	})

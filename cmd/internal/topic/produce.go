@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -64,7 +65,9 @@ or part of a transaction again. A body that is a JSON object, array or number is
 header with the column body; a column properties.NAME is a property, and unknown ones are left out with a warning.
 
 Messages are sent in batches, to several queues at once. Those with the same keys share a queue, and each queue gets
-its messages in the order of the input. If a message fails, the error says which of the later ones were sent.
+its messages in the order of the input. The printed lines always stand for the first messages of the input, so a
+script can count them and resume after a failure or Ctrl-C. The command stops at a message that is refused. If a broker
+group fails instead, others may have stored later messages, which the error lists.
 
 The messages of a --message-group go to the queue that gRPC producers use for it. In an ordered or compacted
 topic, --key chooses that queue too. If the topic's producers have a selector of their own, use --queue.`,
@@ -188,6 +191,9 @@ func (o *topicProduceCommand) sendAll(ctx context.Context, cmd *cobra.Command, c
 		}
 	}()
 	input, s := startReading(ctx, o.reader(cmd.InOrStdin()), o.count), newSender(c, o.client.Timeout)
+	sending, cancel := withGrace(ctx, interruptGrace)
+	defer cancel()
+	var accepted precedents
 	for {
 		records := input.take(ctx, s.window)
 		if len(records) == 0 {
@@ -195,13 +201,23 @@ func (o *topicProduceCommand) sendAll(ctx context.Context, cmd *cobra.Command, c
 		}
 		o.warnOfColumns(cmd, records[0].Ignored)
 		for len(records) > 0 {
-			n := roundLength(records)
-			if err := o.sendRound(ctx, cmd.OutOrStdout(), queues, s, records[:n]); err != nil {
+			n := accepted.nextRound(records)
+			if err := o.sendRound(sending, cmd.OutOrStdout(), queues, s, records[:n]); err != nil {
 				return err
+			}
+			if ctx.Err() != nil {
+				return fmt.Errorf("interrupted after message %d of the input; only the printed messages were sent", records[n-1].number)
 			}
 			records = records[n:]
 		}
 	}
+}
+
+// withGrace returns a context that ends some time after ctx.
+func withGrace(ctx context.Context, grace time.Duration) (context.Context, context.CancelFunc) {
+	later, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(grace, cancel) })
+	return later, func() { stop(); cancel() }
 }
 
 func (o *topicProduceCommand) warnOfColumns(cmd *cobra.Command, ignored []string) {
@@ -210,14 +226,6 @@ func (o *topicProduceCommand) warnOfColumns(cmd *cobra.Command, ignored []string
 		fmt.Fprintf(cmd.ErrOrStderr(), "warning: these columns are not sent: %.300s; name a column properties.NAME to send it as a property\n",
 			command.Plain(strings.Join(ignored, ", ")))
 	}
-}
-
-// roundLength gives a large message a round of its own. If the broker refuses it for its size, none after it is sent.
-func roundLength(records []record) int {
-	if at := slices.IndexFunc(records, func(r record) bool { return len(r.Body) > batchBytesMax }); at >= 0 {
-		return max(at, 1)
-	}
-	return len(records)
 }
 
 // sendRound sends the records before the first invalid one, and prints where they are stored.
@@ -333,13 +341,14 @@ type sentView struct {
 
 var sendStatuses = map[int32]string{0: "SEND_OK", 10: "FLUSH_DISK_TIMEOUT", 11: "SLAVE_NOT_AVAILABLE", 12: "FLUSH_SLAVE_TIMEOUT"}
 
-// print writes a line for each message of a round that is stored.
+// print writes a line for each message of a round, up to the first that is not stored.
 func (o *topicProduceCommand) print(out io.Writer, round []*outgoing) error {
 	w := bufio.NewWriterSize(out, 64<<10)
 	encoder := json.NewEncoder(w)
 	for _, m := range round {
 		switch r := &m.result; {
 		case !m.stored:
+			return w.Flush()
 		case o.output.Format == "json":
 			_ = encoder.Encode(sentView{r.Queue.Broker, r.Queue.ID, int64(r.QueueOffset), r.UniqueID, r.OffsetID}) // Flush has the error
 		default:

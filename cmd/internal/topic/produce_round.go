@@ -32,6 +32,8 @@ const (
 	// keyPatience is how long a keyed message waits for its broker group if another one could store it. An election takes
 	// less.
 	keyPatience = 5 * time.Second
+	// interruptGrace is how long the round in flight may go on after Ctrl-C, so that all that is stored gets printed.
+	interruptGrace = 5 * time.Second
 )
 
 // outgoing is a message on its way.
