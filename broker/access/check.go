@@ -16,8 +16,9 @@ import (
 // lightPrefix begins the names of light queues and of their consumer groups, which are freer than other names.
 const lightPrefix = "%LMQ%"
 
-// Check returns an error if the rule cannot do what it says, because no request can match it. New rules must pass it.
-// The parsers do not call it, so that a stored rule of that kind can still be listed and deleted.
+// Check returns an error if the rule cannot do what it says, because no request can match it. New denials must pass it,
+// whereas such a permission does no harm. The parsers do not call it, so that a stored rule of that kind can still be
+// listed and deleted.
 func (r *Rule) Check() error {
 	if cause := r.cause(); cause != "" {
 		return fmt.Errorf("resource %.300q matches nothing: %s", r.Pattern, cause)

@@ -134,7 +134,7 @@ request that no rule allows is denied.`,
 			"allow": "  raftmq acl allow shop pub Topic:orders\n  raftmq acl allow billing sub Topic:orders Group:billing --from 10.0.0.0/24",
 			"deny":  "  raftmq acl deny shop all Topic:orders-secret"}[decision],
 		RunE: func(cmd *cobra.Command, args []string) error {
-			put, err := putRules(args[0], decision, strings.Split(args[1], ","), args[2:], from)
+			put, err := putRules(cmd, args[0], decision, strings.Split(args[1], ","), args[2:], from)
 			if err != nil {
 				return command.Usagef("%w", err)
 			}
@@ -150,12 +150,21 @@ request that no rule allows is denied.`,
 }
 
 // putRules validates the rules of a command line, and returns the operation that stores them.
-func putRules(user, decision string, actions, resources, from []string) (admin.Operation, error) {
+func putRules(cmd *cobra.Command, user, decision string, actions, resources, from []string) (admin.Operation, error) {
 	may, err := access.ParseActions(actions)
-	for _, resource := range resources {
-		err = cmp.Or(err, access.CheckRule(resource, strings.EqualFold(decision, "deny"), from))
+	for _, source := range from {
+		_, invalid := access.ParseSource(source)
+		err = cmp.Or(err, invalid)
 	}
 	err = cmp.Or(err, normalize(resources))
+	isDenial := strings.EqualFold(decision, "deny")
+	for _, resource := range resources {
+		if unmatched := access.CheckRule(resource, isDenial, from); isDenial {
+			err = cmp.Or(err, unmatched)
+		} else if err == nil && unmatched != nil {
+			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", unmatched)
+		}
+	}
 	return admin.PutRules(admin.UserSubject+user, protocol.PolicyEntryInfo{Actions: may.Names(), Decision: decision, SourceIPs: from}, resources...), err
 }
 

@@ -3,6 +3,8 @@ package declare
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -57,9 +59,17 @@ func (c *cluster) readOverrides(ctx context.Context, withPasswords bool) error {
 	})
 }
 
+// permissionKey is the setting that takes a broker group out of service, which a copy of the cluster must not inherit.
+const permissionKey = "brokerPermission"
+
 // exportOverrides returns a block for each value of each setting.
-func (c *cluster) exportOverrides() (all []override) {
+func (c *cluster) exportOverrides(notes io.Writer) (all []override) {
 	for _, key := range sortedKeys(c.overrides) {
+		isRestricted := func(g string) bool { return c.overrides[key][g] != "6" }
+		if key == permissionKey && slices.ContainsFunc(sortedKeys(c.overrides[key]), isRestricted) {
+			fmt.Fprintf(notes, "note: the file leaves out %s, which stops reads or writes in this cluster\n", key)
+			continue
+		}
 		if isAccessSwitch(key) {
 			value, _ := c.overrides.first(key)
 			all = append(all, override{Key: key, Value: value})

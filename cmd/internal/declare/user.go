@@ -64,7 +64,7 @@ func (u *user) validate(cmd *cobra.Command, report reporter) {
 			unless(err == nil && len(hash) == access.KeySize, "write what raftmq export --passwords prints")))
 	}
 	for i := range u.Rules {
-		u.Rules[i].validate(report)
+		u.Rules[i].validate(cmd, report)
 	}
 	report(u.At, "rule", unless(len(aclOf(u.Name, u.Rules).Encode()) <= math.MaxUint16, "the rules exceed 64 KiB; use prefixes such as Topic:orders*"))
 }
@@ -82,9 +82,18 @@ func (u *user) key() []byte {
 }
 
 // validate also gives the rule the spelling that brokers list.
-func (r *rule) validate(report reporter) {
+func (r *rule) validate(cmd *cobra.Command, report reporter) {
+	ifDenial := func(unmatched error) error { // a permission that matches nothing does no harm
+		if unmatched == nil || r.Deny != nil {
+			return unmatched
+		}
+		warn(cmd, "%s: %v", r.At.File(), unmatched)
+		return nil
+	}
 	pattern, err := access.ParsePattern(r.Resource)
-	report(r.At, "resource", cmp.Or(err, access.CheckRule(r.Resource, r.Deny != nil, nil)))
+	if report(r.At, "resource", err); err == nil {
+		report(r.At, "resource", ifDenial(access.CheckRule(r.Resource, r.Deny != nil, nil)))
+	}
 	report(r.At, "allow", unless((r.Allow == nil) != (r.Deny == nil), "a rule needs either allow or deny"))
 	r.Resource = pattern.String()
 	for key, names := range map[string]*[]string{"allow": &r.Allow, "deny": &r.Deny} {
@@ -98,7 +107,7 @@ func (r *rule) validate(report reporter) {
 	report(r.At, "from", unless(anywhere || (len(r.From) > 0 && !slices.Contains(r.From, "")), "it is empty; leave it out for all addresses"))
 	for i, text := range r.From {
 		source, err := access.ParseSource(text)
-		report(r.At, "from", cmp.Or(err, cidr.Check(source)))
+		report(r.At, "from", cmp.Or(err, ifDenial(cidr.Check(source))))
 		if r.From[i], anywhere = source.String(), anywhere || !source.IsValid(); source.IsSingleIP() {
 			r.From[i] = source.Addr().String()
 		}
