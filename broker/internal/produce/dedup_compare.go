@@ -74,7 +74,7 @@ func (s *sender) matchStored(d *draft, first *message.Message) ([]raftlog.Result
 	k := consumequeue.Key{Topic: d.Topic.ID, Queue: first.QueueID}
 	for next := []message.Message{*first}; len(next) > 0; {
 		for i := range next {
-			if !sameMessage(&next[i], d.Message(len(results)), d.hasIDs) {
+			if !d.sameMessage(&next[i], d.Message(len(results))) {
 				return nil, nil
 			}
 			results = append(results, raftlog.Result{Queue: next[i].QueueOffset, Position: next[i].PhysicalOffset})
@@ -99,9 +99,9 @@ func (s *sender) matchStored(d *draft, first *message.Message) ([]raftlog.Result
 }
 
 // sameMessage reports whether two messages have the same topic and content, apart from the properties that the broker
-// sets. Message ids are compared only if compareIDs is set: otherwise the broker has generated a different id for each
+// sets. Message ids are compared only if d.hasIDs is set: otherwise the broker has generated a different id for each
 // attempt.
-func sameMessage(a, b *message.Message, compareIDs bool) bool {
+func (d *draft) sameMessage(a, b *message.Message) bool {
 	const hosts = message.FlagBornHostV6 | message.FlagStoreHostV6
 	content := func(m *message.Message) map[string]string {
 		p := message.ParseProperties(m.Properties)
@@ -109,10 +109,10 @@ func sameMessage(a, b *message.Message, compareIDs bool) bool {
 			message.PropertyRealQueueID, message.PropertyTimerOutMillis} {
 			delete(p, name)
 		}
-		if !compareIDs {
+		if !d.hasIDs {
 			delete(p, message.PropertyUniqueKey)
 		}
-		return p
+		return d.withoutInherited(p)
 	}
 	sameHeader := a.Topic == b.Topic && a.Flag == b.Flag && (a.SysFlag^b.SysFlag)&^hosts == 0 && a.ReconsumeTimes == b.ReconsumeTimes
 	return sameHeader && bytes.Equal(a.Body, b.Body) && maps.Equal(content(a), content(b))

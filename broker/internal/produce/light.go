@@ -99,7 +99,7 @@ func (d *draft) listBatch(s *sender) error {
 	return nil
 }
 
-// checkBatchHeader refuses light queues in the header of a batch, which is not stored, unless each message has the same
+// checkBatchHeader refuses light queues in the header of a batch, which messages do not inherit, unless each has that
 // property. The header of resent messages is exempt: `raftmq migrate` repeats the properties of the first message
 // there.
 func (d *draft) checkBatchHeader() error {

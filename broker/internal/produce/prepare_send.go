@@ -240,6 +240,9 @@ func (s *sender) fillBatch(d *draft) error {
 	if len(d.Msg.Topic) > message.TopicMax {
 		return rpc.Refuse(rpc.ErrIllegalMessage, "batch message to topic %s is illegal, the name is longer than %d", d.Msg.Topic, message.TopicMax)
 	}
+	if err := d.inheritHeader(parts); err != nil {
+		return err
+	}
 	d.SendKey = s.sendKey(d, !slices.ContainsFunc(parts, lacksID))
 	for i := range parts {
 		parts[i].Properties = s.markOrigin(d, parts[i].Properties)
