@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/raftmq/raftmq/internal/shell"
 )
 
 // placeData decides which directory data_dir means.
@@ -36,9 +38,9 @@ func (l *loader) keepUnexpandedData(c *Config, literal string) {
 			"write the full path for a service")
 	case found == nil:
 	case len(found) == 1 && !c.hasData(c.DataDir):
-		target := shellQuote(c.DataDir)
+		target := shell.Quote(c.DataDir)
 		l.warn("data_dir", fmt.Sprintf("data_dir %q expands to %s, but the data of this node is in %s and is used there", literal, c.DataDir, found[0]),
-			fmt.Sprintf("stop the nodes of this machine, then run: mkdir -p %s && mv %s/* %s", target, shellQuote(found[0]), target))
+			fmt.Sprintf("stop the nodes of this machine, then run: mkdir -p %s && mv %s/* %s", target, shell.Quote(found[0]), target))
 		c.DataDir = found[0]
 	default:
 		if c.hasData(c.DataDir) {

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/spf13/viper"
+
+	"github.com/raftmq/raftmq/internal/shell"
 )
 
 // Source says where settings come from, weakest first: Base, File, Env, Flags.
@@ -131,13 +133,14 @@ func (l *loader) read() (string, error) {
 	switch l.format() {
 	case "hcl", "yaml":
 	case "conf", "properties":
-		return "", l.unreadable("is a RocketMQ configuration file, not a raftmq cluster file", "raftmq config convert "+l.source.File+" >cluster.hcl converts it; see docs/rocketmq.md")
+		return "", l.unreadable("is a RocketMQ configuration file, not a raftmq cluster file",
+			"raftmq config convert "+shell.Quote(l.source.File)+" >cluster.hcl converts it; see docs/rocketmq.md")
 	default:
 		return "", l.unreadable("the name of a configuration file must end in .hcl, .yaml or .yml", "")
 	}
 	src, err := readFile(l.source.File)
 	if errors.Is(err, os.ErrNotExist) {
-		return "", l.unreadable("there is no such file", "raftmq config init "+l.source.File+" creates one")
+		return "", l.unreadable("there is no such file", "raftmq config init "+shell.Quote(l.source.File)+" creates one")
 	}
 	if err != nil {
 		return "", l.unreadable(err.Error(), "")

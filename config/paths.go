@@ -107,8 +107,3 @@ func (l *loader) expandHome(key, path string) string {
 	}
 	return filepath.Join(home, path[1:])
 }
-
-// shellQuote quotes a path for a command that a message suggests.
-func shellQuote(path string) string {
-	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
-}

@@ -18,6 +18,7 @@ import (
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/admin/placement"
 	"github.com/raftmq/raftmq/internal/loss"
+	"github.com/raftmq/raftmq/internal/shell"
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -168,7 +169,7 @@ func putTopic(r *http.Request, t TopicChange) (change, error) {
 		for i, result := range results {
 			if errors.Is(result.Err, client.ErrUnread) {
 				const format = "%w; to hide them all the same: raftmq topic create %s --hide-unread"
-				results[i].Err = badParameter{"queues", fmt.Errorf(format, result.Err, wanted.Name)}
+				results[i].Err = badParameter{"queues", fmt.Errorf(format, result.Err, shell.Quote(wanted.Name))}
 			} else if placement.IsRefusal(result.Err) {
 				results[i].Err = badParameter{"topic", result.Err}
 			}

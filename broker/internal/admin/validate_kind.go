@@ -5,6 +5,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/shell"
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -51,7 +52,8 @@ func validateQueueUpdate(s *state.State, r *rpc.Request, t *state.Topic, c *prot
 	breaksLayout := is.Layout != "" && c.WriteQueueNums != t.WriteQueues
 	switch {
 	case is.Resizing:
-		return rpc.Refuse(rpc.ErrBadParameter, "topic %s is being resized; first complete that with raftmq topic resize %[1]s, or add --cancel", t.Name)
+		return rpc.Refuse(rpc.ErrBadParameter, "topic %s is being resized; first complete that with raftmq topic resize %[1]s, or add --cancel",
+			shell.Quote(t.Name))
 	case c.ReadQueueNums == t.ReadQueues && c.WriteQueueNums == t.WriteQueues:
 	case is.Mapping.IsStatic() && (min(c.ReadQueueNums, c.WriteQueueNums) < is.Mapping.Queues || r.Language == protocol.Go):
 		return rpc.Refuse(rpc.ErrBadParameter, "topic %s is static, with %d logical queues; only mqadmin updateStaticTopic changes its queues",
@@ -59,7 +61,8 @@ func validateQueueUpdate(s *state.State, r *rpc.Request, t *state.Topic, c *prot
 	case t.Compacted() && (breaksLayout || topics.HasMessages(s, t)):
 		return rpc.Refuse(rpc.ErrBadParameter, "%s", topicattr.RemarkCompactedQueues(t.Name))
 	case breaksLayout:
-		return rpc.Refuse(rpc.ErrBadParameter, "topic %s has a fixed layout with %d write queues here; change them with raftmq topic resize", t.Name, t.WriteQueues)
+		return rpc.Refuse(rpc.ErrBadParameter, "topic %s has a fixed layout with %d write queues here; change them with raftmq topic resize",
+			shell.Quote(t.Name), t.WriteQueues)
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/shell"
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -83,7 +84,8 @@ func (s *sender) prepare(d *draft) (deferred bool, err error) {
 func checkPlacement(r *rpc.Request, h *protocol.SendMessageHeader, t *state.Topic, broker *settings.Settings) error {
 	switch {
 	case t.Described().Resizing:
-		return rpc.Refuse(rpc.ErrUnavailable, "topic %s is being resized and refuses sends; if that lasts, run raftmq topic resize %[1]s, with --cancel to undo it", t.Name)
+		return rpc.Refuse(rpc.ErrUnavailable, "topic %s is being resized and refuses sends; if that lasts, run raftmq topic resize %[1]s, with --cancel to undo it",
+			shell.Quote(t.Name))
 	case t.Described().Deleted && t.Perm&protocol.PermWrite == 0:
 		return rpc.Refuse(rpc.ErrNoTopic, "topic[%s] not exist: it was deleted, and is kept only until its messages are consumed", t.Name)
 	case isOutdated(r, t):

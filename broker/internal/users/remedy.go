@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/internal/cidr"
+	"github.com/raftmq/raftmq/internal/shell"
 )
 
 // narrowestFirst orders the actions of which any one would allow a request.
@@ -34,7 +35,7 @@ func (u *Account) remedy(from netip.Addr, on access.Resource, actions access.Act
 		}
 	}
 	return fmt.Sprintf("; to grant %s%s, run: raftmq acl allow %s %s %s%s",
-		missing, replaces, shellWord(u.Name), strings.ToLower(granted.String()), shellWord(on.String()), sources)
+		missing, replaces, shell.Quote(u.Name), strings.ToLower(granted.String()), shell.Quote(on.String()), sources)
 }
 
 // sourcesFlag returns the flag that limits a rule to sources and client, or "" if sources is no limit.
@@ -52,14 +53,4 @@ func sourcesFlag(sources []netip.Prefix, client netip.Addr) string {
 	return " --from " + strings.Join(all, ",")
 }
 
-var (
-	resourceName = regexp.MustCompile(`^[\w%|$.-]+$`)
-	plainWord    = regexp.MustCompile(`^[\w%:.@-]+$`)
-)
-
-func shellWord(s string) string {
-	if plainWord.MatchString(s) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
-}
+var resourceName = regexp.MustCompile(`^[\w%|$.-]+$`)

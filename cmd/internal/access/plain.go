@@ -13,6 +13,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/internal/shell"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -186,7 +187,7 @@ func (f *plainFile) readAccount(n *yaml.Node) (protocol.PlainAccountHeader, erro
 	a.TopicPerms, a.GroupPerms = f.entryLists(topics, groups)
 	if !a.Admin && hasAllButSomeTopics(&a, "SUB") {
 		f.remark(n, "account %s may not read every topic, so defaultTopicPerm does not cover the topics that hold the scheduled and half messages of all topics; "+
-			"to allow them: raftmq acl allow %[1]s sub Topic:SCHEDULE_TOPIC_XXXX Topic:RMQ_SYS_TRANS_HALF_TOPIC", a.AccessKey)
+			"to allow them: raftmq acl allow %[1]s sub Topic:SCHEDULE_TOPIC_XXXX Topic:RMQ_SYS_TRANS_HALF_TOPIC", shell.Quote(a.AccessKey))
 	}
 	if !a.Admin && hasAllButSomeTopics(&a, "PUB") {
 		f.remark(n, "account %s may not publish to every topic, so defaultTopicPerm does not cover the topics of scheduled and half messages; "+

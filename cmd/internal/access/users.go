@@ -12,6 +12,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/shell"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -122,7 +123,7 @@ func (l *leaders) create(ctx context.Context, cmd *cobra.Command, info protocol.
 		return err
 	}
 	if !slices.ContainsFunc(l.Names(), func(g string) bool { return !has[g] }) {
-		return command.Usagef("user %s exists; to change it: raftmq user update %s", info.Username, info.Username)
+		return command.Usagef("user %s exists; to change it: raftmq user update %s", info.Username, shell.Quote(info.Username))
 	}
 	return l.changeUser(ctx, cmd, admin.PutUser(info), userChange{info.Username, "created"})
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/internal/nodes/layout"
+	"github.com/raftmq/raftmq/internal/shell"
 )
 
 // Only the first node of a broker group reads a restored directory. After moves, the layout says which node that is.
@@ -44,7 +45,8 @@ func (o *restoreCommand) checkMachine(c *config.Config, groups []*config.Broker,
 		isLocal := slices.Contains(local, first) || (local == nil && firstHost(g) == firstHost(groups[0]))
 		here = here && isLocal
 		if byNode[first] == "" {
-			byNode[first] = fmt.Sprintf("\non the machine of %s (%s): raftmq backup restore -c %s%s --node %[1]s", first, firstHost(g), o.settings.File, o.flags())
+			byNode[first] = fmt.Sprintf("\non the machine of %s (%s): raftmq backup restore -c %s%s --node %[1]s",
+				first, firstHost(g), shell.Quote(o.settings.File), o.flags())
 		}
 		byNode[first] += " " + sources[i]
 	}

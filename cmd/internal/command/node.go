@@ -1,6 +1,9 @@
 package command
 
-import "github.com/raftmq/raftmq/internal/hostport"
+import (
+	"github.com/raftmq/raftmq/internal/hostport"
+	"github.com/raftmq/raftmq/internal/shell"
+)
 
 // SetAsideDir is the subdirectory of a node's directory to which raft rejoin and raft recover move the data of replaced
 // members.
@@ -11,7 +14,7 @@ func DataFlag(dir string) string {
 	if dir == "" {
 		return ""
 	}
-	return " --data " + dir
+	return " --data " + shell.Quote(dir)
 }
 
 // CheckHost returns a usage error unless host, the value of flag, is a name or address that other machines can dial.

@@ -17,6 +17,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/node/floating/netif"
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/internal/shell"
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
@@ -381,7 +382,7 @@ func (o *configInitCommand) printCopyList(out io.Writer, file string) {
 	}
 	fmt.Fprintln(out, "copy these files, with their permissions:")
 	command.Table(out, rows)
-	fmt.Fprintf(out, "then on each machine: raftmq config validate %s\n", file)
+	fmt.Fprintf(out, "then on each machine: raftmq config validate %s\n", shell.Quote(file))
 }
 
 // printFolders says where each node's folder goes.
@@ -392,7 +393,7 @@ func (o *configInitCommand) printFolders(out io.Writer, file string) {
 	}
 	fmt.Fprintln(out, "copy the files in each folder, with their permissions, to /etc/raftmq on its machine:")
 	command.Table(out, rows)
-	fmt.Fprintf(out, "then start the services there, and run: raftmq cluster init -c %s\n", file)
+	fmt.Fprintf(out, "then start the services there, and run: raftmq cluster init -c %s\n", shell.Quote(file))
 }
 
 // printFailOverAdvice says what floating addresses need, or what it costs to have neither them nor a load balancer.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/internal/shell"
 )
 
 const (
@@ -32,7 +33,7 @@ func (o *configInitCommand) secretFiles() []string {
 func (o *configInitCommand) addContext(cmd *cobra.Command, file string, c *config.Config) string {
 	name, former, err := saveContext(o.env.Environ, file, c)
 	if err != nil {
-		fmt.Fprintf(cmd.ErrOrStderr(), "warning: no context was saved, so give commands -c %s: %v\n", file, err)
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: no context was saved, so give commands -c %s: %v\n", shell.Quote(file), err)
 		return ""
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "the current context is now %q: commands reach this cluster over TLS, as the super user %s\n", name, firstUser)

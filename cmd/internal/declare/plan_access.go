@@ -9,6 +9,7 @@ import (
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/shell"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -66,7 +67,7 @@ func (p *plan) planUser(u user, c *change) {
 		return
 	case !exists && !u.hasPassword(): // as in an export
 		u.Password = rand.Text()
-		p.warn("user %s has no password in the file, and cannot sign in until you add one or run: raftmq user update %[1]s --password", u.Name)
+		p.warn("user %s has no password in the file, and cannot sign in until you add one or run: raftmq user update %[1]s --password", shell.Quote(u.Name))
 	case len(p.users[u.Name]) < len(p.brokers):
 		if u.Disabled = cmp.Or(u.Disabled, old.Disabled); !u.hasPassword() {
 			p.refuse(subject, "name", "some broker groups lack the user, so it needs password or password_file")

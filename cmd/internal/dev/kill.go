@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/cmd/internal/osproc"
+	"github.com/raftmq/raftmq/internal/shell"
 	"github.com/raftmq/raftmq/internal/wait"
 )
 
@@ -45,5 +46,5 @@ func (d *Directory) Crash(ctx context.Context, id string) (pid int, err error) {
 }
 
 func (d *Directory) deadError(id string) error {
-	return fmt.Errorf("%s is not running; start it with: raftmq dev start %s --dir %s", id, id, d.Dir)
+	return fmt.Errorf("%s is not running; start it with: raftmq dev start %s --dir %s", id, id, shell.Quote(d.Dir))
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/dev"
 	"github.com/raftmq/raftmq/cmd/internal/devctl"
+	"github.com/raftmq/raftmq/internal/shell"
 )
 
 type devUpCommand struct {
@@ -99,7 +100,7 @@ func (o *devUpCommand) run(cmd *cobra.Command) error {
 		fmt.Fprintf(cmd.OutOrStdout(), "The gRPC endpoints for RocketMQ 5 clients are %s\n", all)
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "The console is at %s\n", d.Config.ConsoleURL(s.Nodes[0].ID))
-	fmt.Fprintf(cmd.OutOrStdout(), "raftmq dev down stops it. For raftmq topic and any RocketMQ client:\nexport NAMESRV_ADDR=%s\n", d.Namesrv())
+	fmt.Fprintf(cmd.OutOrStdout(), "raftmq dev down stops it. For raftmq topic and any RocketMQ client:\nexport NAMESRV_ADDR=%s\n", shell.Quote(d.Namesrv()))
 	return command.PrintJSON(cmd, s)
 }
 
@@ -201,7 +202,8 @@ func (o *devUpCommand) same(cmd *cobra.Command, d *dev.Cluster) error {
 	changed("tier", o.tier == d.Config.Tier.Enabled())
 	changed("no-supervise", o.noSupervise != d.Supervise)
 	if len(different) > 0 {
-		return command.Usagef("%s contains a cluster that does not match %s; remove it with raftmq dev down --wipe --dir %s, or use another --dir", d.Dir, strings.Join(different, " "), o.flags.Dir)
+		return command.Usagef("%s contains a cluster that does not match %s; remove it with raftmq dev down --wipe --dir %s, or use another --dir",
+			d.Dir, strings.Join(different, " "), shell.Quote(o.flags.Dir))
 	}
 	return nil
 }

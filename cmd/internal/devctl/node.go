@@ -13,6 +13,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/dev"
 	"github.com/raftmq/raftmq/cmd/internal/osproc"
+	"github.com/raftmq/raftmq/internal/shell"
 	"github.com/raftmq/raftmq/internal/wait"
 )
 
@@ -38,7 +39,7 @@ func Resolve(ctx context.Context, d *dev.Cluster, what, group string) (string, e
 	defer cancel()
 	var n *dev.Node
 	if err := wait.Until(ctx, func() bool { n = find(d.Status(ctx), group); return n != nil }); err != nil {
-		return "", command.Unhealthyf("no %s found; see: raftmq dev status --dir %s", what, d.Dir)
+		return "", command.Unhealthyf("no %s found; see: raftmq dev status --dir %s", what, shell.Quote(d.Dir))
 	}
 	return n.ID, nil
 }
@@ -87,12 +88,14 @@ func Start(ctx context.Context, cmd *cobra.Command, d *dev.Cluster, id string) e
 
 // AdviseRejoin prints the command that restores a node which is no longer a member of its broker group.
 func AdviseRejoin(cmd *cobra.Command, d *dev.Cluster, id string) {
-	fmt.Fprintf(cmd.OutOrStdout(), "%s is not a member of its broker group; the cluster repairs an empty member by itself, or bring it back with: raftmq raft rejoin %s --dir %s\n", id, id, d.Dir)
+	fmt.Fprintf(cmd.OutOrStdout(), "%s is not a member of its broker group; the cluster repairs an empty member by itself, or bring it back with: raftmq raft rejoin %s --dir %s\n",
+		id, id, shell.Quote(d.Dir))
 }
 
 // ReportFailure prints why a member has stopped while its node runs. It prints nothing for other members.
 func ReportFailure(cmd *cobra.Command, d *dev.Cluster, n dev.Node) {
 	if why := n.Failure(); why != "" {
-		fmt.Fprintf(cmd.OutOrStdout(), "%s of %s has stopped: %s\nif its data is damaged, bring it back with: raftmq raft rejoin %[1]s --dir %[4]s\n", n.ID, n.Group, why, d.Dir)
+		fmt.Fprintf(cmd.OutOrStdout(), "%s of %s has stopped: %s\nif its data is damaged, bring it back with: raftmq raft rejoin %[1]s --dir %[4]s\n",
+			n.ID, n.Group, why, shell.Quote(d.Dir))
 	}
 }

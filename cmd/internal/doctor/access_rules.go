@@ -9,6 +9,7 @@ import (
 	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/console"
+	"github.com/raftmq/raftmq/internal/shell"
 )
 
 // accessRules names the stored rules that no request can match. Releases before 0.9 accepted them.
@@ -49,7 +50,7 @@ func judgeRules(r *report, users []broker.User) {
 				verb = "deny"
 			}
 			r.warn(checkSecurity, "user "+u.Name, fmt.Sprintf("a rule does not %s what it says: %v", verb, err),
-				fmt.Sprintf("remove it with raftmq acl delete %s %q, and write it again with raftmq acl %s", u.Name, rule.Resource, verb))
+				fmt.Sprintf("remove it with raftmq acl delete %s %s, and write it again with raftmq acl %s", shell.Quote(u.Name), shell.Quote(rule.Resource), verb))
 		}
 	}
 }

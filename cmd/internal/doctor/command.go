@@ -16,6 +16,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/invocation"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/console"
+	"github.com/raftmq/raftmq/internal/shell"
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
@@ -166,7 +167,7 @@ func missing(r *report, c *config.Config, file, node string) {
 	if _, err := vfs.OS().Stat(c.NodeDir(node)); err == nil {
 		say = r.wrong
 	}
-	say("members", node, "it is not running", fmt.Sprintf("start it with: raftmq broker -c %s --node %s", file, node))
+	say("members", node, "it is not running", fmt.Sprintf("start it with: raftmq broker -c %s --node %s", shell.Quote(file), node))
 }
 
 // running is about the members that run, and those that should.

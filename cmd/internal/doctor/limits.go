@@ -11,6 +11,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/node/process"
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/internal/shell"
 )
 
 // filesBesides is the number of file descriptors that a member needs besides client connections: for segments, queues
@@ -99,7 +100,7 @@ func (m *machine) secrets(r *report) {
 		case err != nil:
 			r.wrong("secrets", file, strings.TrimPrefix(err.Error(), file+": "), "")
 		case missing == nil && isExposed(info.Mode(), m.environ):
-			r.wrong("secrets", file, fmt.Sprintf("other users of this machine can read or change it (%s)", info.Mode().Perm()), "chmod 600 "+file)
+			r.wrong("secrets", file, fmt.Sprintf("other users of this machine can read or change it (%s)", info.Mode().Perm()), "chmod 600 "+shell.Quote(file))
 		case missing == nil && info.Mode().Perm()&0o040 != 0:
 			r.ok("secrets", file, "only this pod can read it")
 		default:

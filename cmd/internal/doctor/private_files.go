@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftmq/raftmq/cmd/internal/invocation"
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/internal/shell"
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
@@ -26,7 +27,8 @@ func privateFiles(r *report, fs vfs.FS, c *config.Config, file string, nodes, en
 	seen := map[string]bool{"": true}
 	look := func(name, holds string) {
 		if info, err := fs.Stat(name); !seen[name] && err == nil && isExposed(info.Mode(), environ) {
-			r.warn(checkSecurity, name, fmt.Sprintf("it holds %s, and other users of this machine have access to it (%s)", holds, info.Mode().Perm()), "chmod 600 "+name)
+			r.warn(checkSecurity, name, fmt.Sprintf("it holds %s, and other users of this machine have access to it (%s)",
+				holds, info.Mode().Perm()), "chmod 600 "+shell.Quote(name))
 		}
 		seen[name] = true
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/internal/shell"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -14,7 +15,8 @@ func printInstances(out io.Writer, group string, in protocol.GroupInstances) {
 	for _, s := range in.Skips {
 		fmt.Fprintf(out, "\nUp to %d messages of topic %s were skipped by %s, although %s subscribed to them.\n",
 			s.Count, s.Topic, nameList(s.By), nameList(s.For))
-		fmt.Fprintf(out, "Once all clients subscribe to them, replay them with: raftmq group reset %s --topic %s --to skipped\n", group, s.Topic)
+		fmt.Fprintf(out, "Once all clients subscribe to them, replay them with: raftmq group reset %s --topic %s --to skipped\n",
+			shell.Quote(group), shell.Quote(s.Topic))
 	}
 	if len(in.Filters) > 0 {
 		rows := [][]string{{"TOPIC", "FILTER IN FORCE", "CLIENTS"}}

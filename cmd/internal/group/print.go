@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/internal/shell"
 	"github.com/raftmq/raftmq/internal/when"
 )
 
@@ -91,7 +92,8 @@ func (d *description) printRecords(out io.Writer) {
 		}
 	}
 	for _, topic := range obsolete {
-		fmt.Fprintf(out, "The offsets in %s are no longer used. To delete them: raftmq group unsubscribe %s --topic %[1]s\n", command.Plain(topic), d.Group)
+		fmt.Fprintf(out, "The offsets in %s are no longer used. To delete them: raftmq group unsubscribe %s --topic %[1]s\n",
+			shell.Quote(command.Plain(topic)), shell.Quote(d.Group))
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/admin/lightadmin"
+	"github.com/raftmq/raftmq/internal/shell"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -50,7 +51,7 @@ func (c *cluster) reset(ctx context.Context, group string, scope admin.Scope, to
 		return moves, isNew, nil
 	case isNew:
 		if _, err := c.create(ctx, group, admin.GroupChange{}); err != nil {
-			return nil, false, fmt.Errorf("%w\nno offsets were set; finish with raftmq group create %s, then reset it again", err, group)
+			return nil, false, fmt.Errorf("%w\nno offsets were set; finish with raftmq group create %s, then reset it again", err, shell.Quote(group))
 		}
 	}
 	return moves, isNew, admin.ApplyReset(ctx, c.admin, group, scope, moves, to)
@@ -72,7 +73,7 @@ func (c *cluster) replay(ctx context.Context, group string, scope admin.Scope, d
 	case err != nil:
 		return nil, err
 	case len(moves)+len(light) == 0:
-		return nil, fmt.Errorf("%s has no skipped messages to replay; raftmq group describe %[1]s lists them", group)
+		return nil, fmt.Errorf("%s has no skipped messages to replay; raftmq group describe %[1]s lists them", shell.Quote(group))
 	case !dry:
 		err = errors.Join(admin.ApplyReset(ctx, c.admin, group, scope, moves, admin.Target{Skipped: true}), c.applyLight(ctx, group, light))
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/shell"
 )
 
 // unsubscription is the JSON output of raftmq group unsubscribe: the subscription as it was.
@@ -37,7 +38,7 @@ The command refuses while connected consumers use the offsets.`,
 				return err
 			}
 			if topic == "" {
-				return command.Usagef("--topic is required; raftmq group describe %s lists the subscriptions", group)
+				return command.Usagef("--topic is required; raftmq group describe %s lists the subscriptions", shell.Quote(group))
 			}
 			question := fmt.Sprintf("Delete the subscription of consumer group %s to topic %s, with its offsets?", group, topic)
 			if !dry && !yes && !command.Confirm(cmd.InOrStdin(), cmd.ErrOrStderr(), question) {

@@ -8,6 +8,7 @@ import (
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/admin/msgtrace"
+	"github.com/raftmq/raftmq/internal/shell"
 	"github.com/raftmq/raftmq/internal/when"
 )
 
@@ -86,7 +87,7 @@ func describeStatus(d msgtrace.Delivery) string {
 	case broker.FateFiltered:
 		return "filtered out by " + command.OrDash(d.Filter)
 	case broker.FateSkipped:
-		return "skipped by a consumer whose filter excludes it; replay it with: raftmq group reset " + d.Group + " --to skipped"
+		return "skipped by a consumer whose filter excludes it; replay it with: raftmq group reset " + shell.Quote(d.Group) + " --to skipped"
 	case broker.FateTaken:
 		return fmt.Sprintf("in flight: attempt %d is not acknowledged; invisible until %s", d.Deliveries, local(d.Due))
 	case broker.FateRetry:

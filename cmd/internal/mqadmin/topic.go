@@ -15,6 +15,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/admin/placement"
+	"github.com/raftmq/raftmq/internal/shell"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -186,7 +187,7 @@ func updateTopic(ctx context.Context, c *call) error {
 	}
 	changed, err := placement.Cluster{Client: c.client, Name: c.text('c', "")}.Put(ctx, change, placement.Where{Brokers: addrs})
 	if errors.Is(err, client.ErrUnread) {
-		return fmt.Errorf("%w\nnothing was changed; to hide them anyway: raftmq topic create %s --hide-unread --queues N", err, change.Name)
+		return fmt.Errorf("%w\nnothing was changed; to hide them anyway: raftmq topic create %s --hide-unread --queues N", err, shell.Quote(change.Name))
 	}
 	for i := range changed {
 		t := &changed[i].Is

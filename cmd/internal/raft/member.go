@@ -17,6 +17,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/node/pod"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/console"
+	"github.com/raftmq/raftmq/internal/shell"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/raftlog"
 )
@@ -113,7 +114,7 @@ func (r *localMember) cluster(o *memberFlags) (err error) {
 		if r.dev, err = dev.Open(dir); err != nil {
 			return command.Usagef("%w\nspecify the cluster file with -c, or the dev cluster with --dir", err)
 		}
-		r.named = "--dir " + r.dev.Dir
+		r.named = "--dir " + shell.Quote(r.dev.Dir)
 	} else {
 		given := map[string]config.Flag{}
 		if o.data != "" {
@@ -136,8 +137,8 @@ func (r *localMember) cluster(o *memberFlags) (err error) {
 		if d, err := dev.Open(c.DataDir); err == nil && d.ConfigFile == abs {
 			r.dev = d
 		}
-		r.start = "raftmq broker -c " + file + " --node " + r.node + command.DataFlag(o.data)
-		r.named = "-c " + file + command.DataFlag(o.data)
+		r.start = "raftmq broker -c " + shell.Quote(file) + " --node " + r.node + command.DataFlag(o.data)
+		r.named = "-c " + shell.Quote(file) + command.DataFlag(o.data)
 	}
 	if r.dev != nil {
 		r.dev.Environ, r.config = o.admin.Settings.Env.Environ, r.dev.Config

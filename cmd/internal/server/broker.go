@@ -8,6 +8,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/node/process"
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/internal/shell"
 )
 
 type brokerCommand struct {
@@ -79,7 +80,7 @@ func (o *brokerCommand) run(cmd *cobra.Command) error {
 
 // rejoin is the command that brings a damaged member of this node back.
 func (o *brokerCommand) rejoin(self string) string {
-	return "raftmq raft rejoin -c " + o.settings.File + " --node " + self + command.DataFlag(*o.settings.Flags["data_dir"])
+	return "raftmq raft rejoin -c " + shell.Quote(o.settings.File) + " --node " + self + command.DataFlag(*o.settings.Flags["data_dir"])
 }
 
 // node returns the node that this process is: the configured one, or the only one of the file.

@@ -16,6 +16,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/shell"
 	"github.com/raftmq/raftmq/internal/when"
 	"github.com/raftmq/raftmq/remoting/message"
 )
@@ -158,7 +159,8 @@ func (o *topicConsumeCommand) selectQueues(route *client.Route) ([]client.Queue,
 	}
 	for i, s := range o.scopes {
 		if !slices.ContainsFunc(route.ReadQueues(), func(q client.Queue) bool { return names(s, q) }) {
-			return nil, command.Usagef("--queue %s: topic %s has no such queue that may be read; see: raftmq topic describe %[2]s", o.queues[i], route.Topic)
+			return nil, command.Usagef("--queue %s: topic %s has no such queue that may be read; see: raftmq topic describe %[2]s",
+				o.queues[i], shell.Quote(route.Topic))
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(route.ReadQueues()), func(q client.Queue) bool {
@@ -182,7 +184,8 @@ func (o *topicConsumeCommand) run(cmd *cobra.Command, topic string) error {
 		return command.Usagef("--until %s is before --from %s", o.until, o.from)
 	}
 	if from.ByOffset && o.group != "" {
-		return command.Usagef("--from OFFSET cannot be used with --group; set the offsets with: raftmq group reset %s --topic %s --to %s", o.group, topic, o.from)
+		return command.Usagef("--from OFFSET cannot be used with --group; set the offsets with: raftmq group reset %s --topic %s --to %s",
+			shell.Quote(o.group), shell.Quote(topic), shell.Quote(o.from))
 	}
 	ctx, cancel := command.WhileWritable(cmd.Context())
 	defer cancel()

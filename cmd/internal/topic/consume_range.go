@@ -15,6 +15,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/shell"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -54,7 +55,7 @@ func (o *topicConsumeCommand) newRangeReader(ctx context.Context, c *client.Clie
 	if err != nil {
 		return nil, err
 	} else if len(r.queues) == 0 {
-		return nil, fmt.Errorf("topic %s has no queue that may be read; see: raftmq topic describe %[1]s", topic)
+		return nil, fmt.Errorf("topic %s has no queue that may be read; see: raftmq topic describe %[1]s", shell.Quote(topic))
 	}
 	r.ranges = make([]offset.Range, len(r.queues))
 	return r, r.lookUp(ctx, func(ctx context.Context, i int) (offset.Queue, error) { return from.Nearest(ctx, c, r.queues[i]) })

@@ -18,6 +18,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/msgformat"
+	"github.com/raftmq/raftmq/internal/shell"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
@@ -116,7 +117,8 @@ func (p *printer) print(q client.Queue, m *message.Message) bool {
 	switch v := viewMessage(q, m); {
 	case v.Unreadable != "" && p.group != "":
 		p.mu.writeErr = fmt.Errorf("the message at %s/%d@%d cannot be read (%s), and was not committed\n"+
-			"to skip it: raftmq group reset %s --topic %s --queue %[1]s/%[2]d --to %[7]d", v.Broker, v.Queue, v.Offset, v.Unreadable, p.group, q.Topic, v.Offset+1)
+			"to skip it: raftmq group reset %s --topic %s --queue %[1]s/%[2]d --to %[7]d",
+			v.Broker, v.Queue, v.Offset, v.Unreadable, shell.Quote(p.group), shell.Quote(q.Topic), v.Offset+1)
 	case v.Unreadable != "" && (p.raw != nil || p.csv):
 		fmt.Fprintf(p.warn, "skipped %s/%d@%d %s\n", v.Broker, v.Queue, v.Offset, v.text())
 		p.mu.skipped++

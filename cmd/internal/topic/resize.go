@@ -12,6 +12,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/invocation"
 	"github.com/raftmq/raftmq/internal/admin/placement"
+	"github.com/raftmq/raftmq/internal/shell"
 	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
@@ -151,7 +152,7 @@ func (o *topicResizeCommand) run(cmd *cobra.Command) error {
 			if ctx.Err() != nil {
 				err = errors.New("interrupted")
 			}
-			return fmt.Errorf("%w\nthe brokers continue; watch with raftmq topic resize %s, or add --cancel", err, r.Topic)
+			return fmt.Errorf("%w\nthe brokers continue; watch with raftmq topic resize %s, or add --cancel", err, shell.Quote(r.Topic))
 		} else if errors.Is(err, context.Canceled) {
 			return fmt.Errorf("interrupted; topic %s may refuse sends until you run the command again, or run it with --cancel", r.Topic)
 		} else if err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/shell"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -118,7 +119,8 @@ func (r *Reader) queues(ctx context.Context) (queues []client.Queue, err error) 
 func readable(route *client.Route, topic string) error {
 	for i := range route.Brokers {
 		if b := &route.Brokers[i]; b.Perm&protocol.PermRead == 0 {
-			return fmt.Errorf("broker %s has no read permission on topic %s; to grant it: raftmq mqadmin updateTopic -c %s -t %s -p 6", b.Name, topic, b.Cluster, topic)
+			return fmt.Errorf("broker %s has no read permission on topic %s; to grant it: raftmq mqadmin updateTopic -c %s -t %s -p 6",
+				b.Name, topic, b.Cluster, shell.Quote(topic))
 		}
 	}
 	return nil

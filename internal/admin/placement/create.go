@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/shell"
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -96,7 +97,8 @@ func (c Cluster) checkGrowth(ctx context.Context, s *survey, change client.Topic
 			return s.adviseResize("topic %s is ordered, because %s; more queues would move its keys, so use raftmq topic resize", s.topic, t.Ordered)
 		}
 		if slices.Contains(added, group) && change.WriteQueues == nil {
-			return refuse("broker group %s has topic %s without write queues; add them with raftmq topic create %[2]s --broker %[1]s --queues N", group, s.topic)
+			return refuse("broker group %s has topic %s without write queues; add them with raftmq topic create %[2]s --broker %[1]s --queues N",
+				group, shell.Quote(s.topic))
 		}
 	}
 	return c.requireHolders(ctx, s) // one that is down may know that the topic is ordered

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftmq/raftmq/internal/shell"
 	"github.com/raftmq/raftmq/internal/topicattr"
 )
 
@@ -107,9 +108,9 @@ func (r *Resizer) errOtherResize(rs *Resize) error {
 // RemarkOtherResize says that the resize in progress, which is w, is in the way of another.
 func RemarkOtherResize(w Wish) string {
 	if w.Cancel {
-		return fmt.Sprintf("a resize of topic %s is being cancelled; finish that with raftmq topic resize %[1]s --cancel", w.Topic)
+		return fmt.Sprintf("a resize of topic %s is being cancelled; finish that with raftmq topic resize %[1]s --cancel", shell.Quote(w.Topic))
 	}
-	return fmt.Sprintf("topic %s is being resized to %s; continue with raftmq topic resize %[1]s, or add --cancel", w.Topic, w.To)
+	return fmt.Sprintf("topic %s is being resized to %s; continue with raftmq topic resize %[1]s, or add --cancel", shell.Quote(w.Topic), w.To)
 }
 
 // RemarkTopicGone is the reason why a resize has ended that could be neither completed nor cancelled.
@@ -200,7 +201,7 @@ func (r *Resizer) Drive(ctx context.Context, plan *Plan) error {
 	if _, failed := r.Revert(ctx); errors.Is(failed, errCompleted) {
 		return fmt.Errorf("%w\n%w", err, failed)
 	} else if failed != nil {
-		return fmt.Errorf("%w\nthe topic may refuse sends until raftmq topic resize %s --cancel succeeds: %w", err, r.Topic, failed)
+		return fmt.Errorf("%w\nthe topic may refuse sends until raftmq topic resize %s --cancel succeeds: %w", err, shell.Quote(r.Topic), failed)
 	}
 	return fmt.Errorf("%w\n%s", err, remarkUnchanged)
 }

@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
+
+	"github.com/raftmq/raftmq/internal/shell"
 )
 
 // form is a kind of content that is recognized in order to explain it, but is not read.
@@ -121,7 +123,7 @@ func (f *keyFile) missing(wanted, suffix string, conversion func(form) string) e
 	for _, u := range f.unread {
 		if command := conversion(u); command != "" {
 			out := strings.TrimSuffix(f.name, filepath.Ext(f.name)) + suffix
-			command = strings.NewReplacer("IN", shellQuote(f.name), "OUT", shellQuote(out)).Replace(command)
+			command = strings.NewReplacer("IN", shell.Quote(f.name), "OUT", shell.Quote(out)).Replace(command)
 			return fmt.Errorf("%s holds %s; use %s instead, which this command writes: %s", f.name, u.what, out, command)
 		}
 	}
@@ -141,8 +143,4 @@ func (f *keyFile) missing(wanted, suffix string, conversion func(form) string) e
 		message += "; " + found.advice
 	}
 	return errors.New(message)
-}
-
-func shellQuote(path string) string {
-	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
 }
