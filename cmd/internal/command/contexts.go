@@ -15,9 +15,11 @@ import (
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/raftmq/raftmq/cmd/internal/dev"
 	"github.com/raftmq/raftmq/cmd/internal/invocation"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/internal/nameservers"
+	"github.com/raftmq/raftmq/internal/shell"
 )
 
 // Context says how to reach one cluster. It holds the paths of files with secrets, never the secrets.
@@ -142,18 +144,35 @@ func (f *contextFlag) add(cmd *cobra.Command, environ []string) {
 
 // load returns the context of a command, or the zero Context. No part of a context applies if the user has given
 // addresses, so its credentials never go to them.
-func (f *contextFlag) load(environ []string, hasAddresses bool) (Context, error) {
+func (f *contextFlag) load(env Environment, hasAddresses bool) (Context, error) {
 	if hasAddresses {
 		return Context{}, nil
 	}
 	if !f.loaded {
 		f.loaded = true
-		f.found, f.err = findContext(environ, f.name)
+		f.found, f.err = findContext(env.Environ, f.name)
+		if f.name == "" && f.found.Name != "" && invocation.EnvValue(env.Environ, "NAMESRV_ADDR") == "" {
+			if local, err := dev.Open(dev.DefaultDir); err == nil {
+				NoteOtherCluster(env, local)
+			}
+		}
 	}
-	if f.name == "" && f.found.IsOverridden(environ) {
+	if f.name == "" && f.found.IsOverridden(env.Environ) {
 		return Context{}, nil
 	}
 	return f.found, f.err
+}
+
+// NoteOtherCluster says so if commands without flags reach another cluster than a dev cluster that the user may mean.
+func NoteOtherCluster(env Environment, local *dev.Cluster) {
+	source, addresses := "NAMESRV_ADDR", invocation.EnvValue(env.Environ, "NAMESRV_ADDR")
+	if current, _ := findContext(env.Environ, ""); addresses == "" {
+		source, addresses = fmt.Sprintf("the current context %q", current.Name), current.Namesrv
+	}
+	if addresses != "" && !slices.Contains(nameservers.Split(addresses), local.Namesrv()) {
+		fmt.Fprintf(env.Stderr, "note: commands use %s (%s), not the dev cluster; for that, run: export NAMESRV_ADDR=%s\n",
+			source, Plain(addresses), shell.Quote(local.Namesrv()))
+	}
 }
 
 // IsOverridden reports whether NAMESRV_ADDR names a NameServer that the context does not have.
