@@ -59,7 +59,7 @@ func checkForm(form, s string) error {
 		_, _, err := SplitAddress(s)
 		return err
 	case "host":
-		if strings.ContainsAny(s, ":/ ") && !isIP(s) {
+		if _, _, err := hostport.Parse(hostport.Join(s, 1)); err != nil {
 			return &fault{fmt.Sprintf("%q is not a host", s), "write an address without a port, e.g. \"0.0.0.0\""}
 		}
 	case "network":
@@ -111,11 +111,6 @@ func SplitAddress(s string) (host string, port int, err error) {
 
 // JoinAddress is the inverse of SplitAddress.
 func JoinAddress(host string, port int) string { return hostport.Join(host, port) }
-
-func isIP(s string) bool {
-	_, err := netip.ParseAddr(s)
-	return err == nil
-}
 
 // IsLoopback reports whether host is a loopback address or "localhost".
 func IsLoopback(host string) bool {

@@ -30,6 +30,33 @@ var (
 // ReadDocument reads a file for DecodeDocument. It stops as soon as the file is too large for that.
 func ReadDocument(r io.Reader) ([]byte, error) { return io.ReadAll(io.LimitReader(r, fileBytesMax+1)) }
 
+// smallFileBytesMax bounds a password file and a broker.conf. With all its keys, that has about 20 KiB.
+const smallFileBytesMax = 256 << 10
+
+// ReadFile is os.ReadFile for a file that a user names. It refuses one that is larger than a cluster file may be.
+func ReadFile(name string) ([]byte, error) { return readAtMost(name, fileBytesMax) }
+
+// ReadSmallFile is ReadFile for a password or a properties file, with a limit of 256 KiB.
+func ReadSmallFile(name string) ([]byte, error) { return readAtMost(name, smallFileBytesMax) }
+
+// ReadText returns the PlainText of a file for a parser, if it is within the limits of a cluster file.
+func ReadText(name string) (string, error) {
+	src, err := readFile(name)
+	text, exceeded := boundedText(src)
+	if exceeded != "" {
+		return "", fmt.Errorf("%s: %s", name, exceeded)
+	}
+	return text, err
+}
+
+func readAtMost(name string, limit int) ([]byte, error) {
+	src, err := readFile(name)
+	if len(src) > limit {
+		return nil, fmt.Errorf("%s: the file is larger than %s", name, Bytes(limit))
+	}
+	return src, err
+}
+
 // boundedText returns the PlainText of src, or the limit that it exceeds.
 func boundedText(src []byte) (text, exceeded string) {
 	if len(src) > fileBytesMax {

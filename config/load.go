@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/spf13/viper"
@@ -43,10 +44,31 @@ type Loaded struct {
 
 	origins   map[string]string
 	ambiguous Problems
+	local     []string
 }
 
 // Origin tells where the value of a dotted key came from: "default", "file:line", the name of a variable or of a flag.
 func (l *Loaded) Origin(key string) string { return cmp.Or(l.origins[key], "default") }
+
+// LocalParts names what the file takes from this machine: its variables, and the paths into its own directory that would
+// not follow a copy of that directory.
+func (l *Loaded) LocalParts() []string { return l.local }
+
+func (l *loader) localParts() (parts []string) {
+	for name := range l.variables.used {
+		parts = append(parts, "${"+name+"}")
+	}
+	dir, _ := filepath.Abs(filepath.Dir(l.source.File)) // without it, no path is named
+	for key, path := range l.literals {
+		inside, _ := filepath.Rel(dir, path)
+		isIntoDir := filepath.IsAbs(path) && filepath.IsLocal(inside) && strings.HasSuffix(key, "_file")
+		if isIntoDir || (strings.HasSuffix(key, "_file") && startsAtHome(path)) {
+			parts = append(parts, path)
+		}
+	}
+	slices.Sort(parts)
+	return slices.Compact(parts)
+}
 
 // OneDataDir refuses a configuration whose data_dir can be two directories that both have data of this node. Whoever is about to open the data asks.
 func (l *Loaded) OneDataDir() error { return l.ambiguous.asError() }
@@ -100,7 +122,7 @@ func (l *loader) load() (*Loaded, error) {
 		return nil, err
 	}
 	advisor{warn: l.warn}.warnOf(&c)
-	loaded := &Loaded{Config: c, Warnings: l.warnings, origins: l.origins, ambiguous: l.ambiguous}
+	loaded := &Loaded{Config: c, Warnings: l.warnings, origins: l.origins, ambiguous: l.ambiguous, local: l.localParts()}
 	if cached != nil {
 		file := c.FileLayout()
 		if _, hasMoved := file.Hosts[owner]; hasMoved {

@@ -2,7 +2,6 @@ package config
 
 import (
 	"fmt"
-	"os"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -11,7 +10,7 @@ import (
 // ReadPassword returns the only line of a file, in any encoding that [PlainText] reads. Nothing is trimmed from that
 // line, because a password may begin or end with a space; [PasswordDoubt] describes such a password.
 func ReadPassword(file string) (string, error) {
-	text, err := os.ReadFile(file)
+	text, err := ReadSmallFile(file)
 	if err != nil {
 		return "", err
 	}

@@ -101,7 +101,7 @@ func loadSecretOf(inline, file string, decode func([]byte) string, bytesMin int,
 	wrong := func(message, hint string) ([]byte, error) {
 		return nil, Problems{{Origin: file, Message: message, Hint: hint}}
 	}
-	b, err := os.ReadFile(file)
+	b, err := ReadFile(file)
 	switch {
 	case errors.Is(err, os.ErrNotExist):
 		return wrong("there is no such file", ifMissing)

@@ -3,7 +3,6 @@ package config
 import (
 	"bytes"
 	"fmt"
-	"os"
 	"regexp"
 	"strings"
 )
@@ -33,7 +32,7 @@ func (a advisor) warnOfSecret(key, inline, file string) {
 	if file != "" {
 		key += "_file"
 		a.warnOfPath(key, file)
-		content, _ := os.ReadFile(file) // an unreadable file is an error for the process that needs the secret
+		content, _ := ReadFile(file) // an unreadable file is an error for the process that needs the secret
 		a.warnOfEncoding(key, file, content)
 		secret = strings.TrimSpace(PlainText(content))
 	}

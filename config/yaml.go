@@ -34,7 +34,7 @@ var yamlVersion = regexp.MustCompile(`(?m)^(%YAML[ \t]+)1\.2\b`)
 // parseYAMLDocuments returns the documents of src that are not empty, with aliases and merge keys resolved. As in
 // Compose files, a top-level key that begins with x- only holds values for aliases.
 func parseYAMLDocuments(src string) (documents []*tree, _ Problems) {
-	src = protectReferences(yamlVersion.ReplaceAllString(src, "${1}1.1"))
+	src = protectReferences(yamlVersion.ReplaceAllString(jsonAsYAML(src), "${1}1.1"))
 	var p yamlParser
 	for d := yaml.NewDecoder(strings.NewReader(src)); !p.stopped; {
 		var doc yaml.Node

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"unicode"
 )
 
 // Error says what is wrong with an address, and how to write it.
@@ -36,13 +37,15 @@ func Split(text string) (host string, port int, err error) {
 	return host, int(n), nil
 }
 
-// Parse is Split, and also refuses a host that contains a separator, such as a URL or a list of hosts.
+// Parse is Split, and also refuses a host that contains a separator, a line end or a remark, such as a URL or a list of
+// hosts.
 func Parse(text string) (host string, port int, err error) {
 	if host, port, err = Split(text); err != nil {
 		return "", 0, err
 	}
 	_, notIP := netip.ParseAddr(host)
-	if strings.ContainsAny(host, " /\",;=") || (strings.Contains(host, ":") && notIP != nil) {
+	isForeign := func(r rune) bool { return !unicode.IsPrint(r) || strings.ContainsRune(` /\"',;=#`, r) }
+	if strings.ContainsFunc(host, isForeign) || (strings.Contains(host, ":") && notIP != nil) {
 		return "", 0, errNoHost(text[:strings.LastIndexByte(text, ':')])
 	}
 	return host, port, nil

@@ -13,7 +13,7 @@ func TestAddressesAsPeopleWriteThem(t *testing.T) {
 		"fd00::1:9876": "in brackets", "[fd00::1]": "is not a host", "[a:9876": "is not a host", "[a:b]:1": "is not a host",
 		"http://a:9876": `"http://a" is not a host`, " a:9876": "is not a host", "a,b:9876": "is not a host", "a:1;b:1": "is not a host",
 		":9876": "no host that other machines", "0.0.0.0:9876": "no host that other machines", "[::]:9876": "no host that other machines",
-		"a:0": "port 0",
+		"a:0": "port 0", "a\n:1": "is not a host", "a#rack:1": "is not a host", "a\tb:1": "is not a host", "a\u00a0:1": "is not a host",
 	} {
 		if err := CheckRemote(text); (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
 			t.Errorf("%q: got %v, want %q", text, err, want)

@@ -119,7 +119,8 @@ func CSV(in io.Reader) Reader {
 
 // openCSV reads the header, after the line sep=; with which some spreadsheets begin.
 func openCSV(in io.Reader) (rows *csv.Reader, header []string, err error) {
-	text := bufio.NewReaderSize(&lineEndKeeper{in: bufio.NewReaderSize(in, readBytes)}, readBytes)
+	keeper := &lineEndKeeper{in: bufio.NewReaderSize(in, readBytes)}
+	text := bufio.NewReaderSize(keeper, readBytes)
 	var line []byte
 	for len(bytes.Trim(line, ",; \t\r\n")) == 0 || bytes.HasPrefix(line, []byte("sep=")) {
 		if line, err = text.ReadSlice('\n'); errors.Is(err, bufio.ErrBufferFull) {
@@ -134,10 +135,14 @@ func openCSV(in io.Reader) (rows *csv.Reader, header []string, err error) {
 		rows.Comma = rune(line[at])
 		rows.TrimLeadingSpace = rows.Comma != '\t' && bytes.HasPrefix(line[at+1:], []byte(" "))
 	}
+	keeper.separator = byte(rows.Comma)
 	if header, err = rows.Read(); err != nil {
 		return nil, nil, err
 	}
 	for i, name := range header {
+		if isKnownColumn(columnName(name)) && !utf8.ValidString(name) {
+			return nil, nil, fmt.Errorf("the header %w", errNotUTF8)
+		}
 		if header[i] = columnName(name); header[i] != "" && slices.Contains(header[:i], header[i]) {
 			return nil, nil, fmt.Errorf("the header has the column %.64q twice", name)
 		}
@@ -195,10 +200,27 @@ func parseRow(header, row []string) (Draft, error) {
 			return Draft{}, fmt.Errorf("the column %.64s %w", name, err)
 		}
 	}
-	if err := w.takeFlag(); err != nil {
+	if err := cmp.Or(w.checkUTF8(), w.takeFlag()); err != nil {
 		return Draft{}, err
 	}
 	return w.draft()
+}
+
+var errNotUTF8 = errors.New(`is not UTF-8; save the file as "CSV UTF-8", and write a binary body in base64`)
+
+// checkUTF8 refuses a row in the code page of a spreadsheet. In an export, the tag and the keys may be any bytes, which
+// its properties then repeat exactly.
+func (w *written) checkUTF8() error {
+	cells := []message.KeyValue{{Name: "body", Value: w.body}}
+	if w.Properties[exactProperties] == "" {
+		cells = append(cells, message.KeyValue{Name: "tag", Value: *cmp.Or(w.tag, new(""))}, message.KeyValue{Name: "keys", Value: *cmp.Or(w.keys, new(""))})
+	}
+	for _, cell := range append(cells, w.singles...) {
+		if !utf8.ValidString(cell.Value) {
+			return fmt.Errorf("the column %.64s %w", cell.Name, errNotUTF8)
+		}
+	}
+	return nil
 }
 
 // takeFlag is the inverse of CSVProperties.
@@ -240,13 +262,19 @@ func (w *written) setCell(name, cell string) error {
 	return nil
 }
 
+// cellsMax bounds a row, because encoding/csv takes dozens of bytes for each cell. No header has as many.
+const cellsMax = 100_000
+
 // lineEndKeeper prepares text for encoding/csv, which reads CR LF as LF even within quotes: it doubles that CR. Outside
-// quotes, a CR ends a row.
+// quotes, a CR ends a row. It fails at a row of more than cellsMax cells.
 type lineEndKeeper struct {
 	in      *bufio.Reader
 	quoted  bool
 	afterCR bool
 	out     bytes.Buffer
+
+	separator byte
+	cells     int // of the present row
 }
 
 func (k *lineEndKeeper) Read(p []byte) (int, error) {
@@ -265,6 +293,15 @@ func (k *lineEndKeeper) Read(p []byte) (int, error) {
 			k.out.WriteByte(c)
 		}
 		k.afterCR = c == '\r'
+		switch {
+		case k.quoted:
+		case c == '\r' || c == '\n':
+			k.cells = 0
+		case c == k.separator:
+			if k.cells++; k.cells > cellsMax {
+				return 0, fmt.Errorf("it has more than %d cells", cellsMax)
+			}
+		}
 	}
 	return k.out.Read(p)
 }

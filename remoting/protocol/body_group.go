@@ -43,7 +43,7 @@ func (c SubscriptionGroupConfig) MarshalJSON() ([]byte, error) {
 // UnmarshalJSON leaves what is missing at its default.
 func (c *SubscriptionGroupConfig) UnmarshalJSON(b []byte) error {
 	p := plainGroupConfig(DefaultSubscriptionGroupConfig(""))
-	if err := json.Unmarshal(b, &p); err != nil {
+	if err := unmarshalQuoted(b, &p); err != nil {
 		return err
 	}
 	*c = SubscriptionGroupConfig(p)

@@ -3,6 +3,7 @@ package access
 import (
 	"bufio"
 	"fmt"
+	"io"
 	"os"
 	"strings"
 
@@ -11,6 +12,8 @@ import (
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
 )
+
+const passwordBytesMax = 256 << 10
 
 // password is where a new password comes from: a file, a person, or the standard input.
 type password struct{ file string }
@@ -32,7 +35,10 @@ func (p *password) read(cmd *cobra.Command, env command.Environment, user string
 	if command.IsTerminal(env.Stdin) {
 		return p.ask(cmd, env.Stdin.(*os.File), user)
 	}
-	line, _ := bufio.NewReader(env.Stdin).ReadString('\n')
+	line, _ := bufio.NewReader(io.LimitReader(env.Stdin, passwordBytesMax+1)).ReadString('\n')
+	if len(line) > passwordBytesMax {
+		return "", command.Usagef("the password on standard input is longer than %d KiB", passwordBytesMax>>10)
+	}
 	if line = strings.TrimRight(line, "\r\n"); line == "" {
 		return "", command.Usagef("no password on standard input; provide it there, or use --password-file FILE")
 	}

@@ -3,7 +3,6 @@ package access
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -72,11 +71,11 @@ func inLoadOrder(names []string) []string {
 }
 
 func (f *plainFile) read() error {
-	text, err := os.ReadFile(f.name)
+	text, err := config.ReadText(f.name)
 	if err != nil {
 		return err
 	}
-	root, err := f.parse(config.PlainText(text))
+	root, err := f.parse(text)
 	if err != nil {
 		return err
 	}

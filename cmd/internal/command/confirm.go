@@ -15,7 +15,7 @@ func Confirm(in io.Reader, out io.Writer, question string) bool {
 		fmt.Fprintln(out)
 		return false
 	}
-	line, _ := bufio.NewReader(in).ReadString('\n')
+	line, _ := bufio.NewReader(io.LimitReader(in, 4096)).ReadString('\n')
 	if line == "" {
 		fmt.Fprintln(out) // nobody pressed return
 	}

@@ -65,7 +65,7 @@ func LoadContexts(environ []string) (*Contexts, error) {
 	if _, err := os.Stat(all.file); errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOTDIR) {
 		return all, nil
 	}
-	text, err := os.ReadFile(all.file)
+	text, err := config.ReadFile(all.file)
 	if err != nil {
 		return nil, err
 	}

@@ -6,7 +6,6 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -88,7 +87,7 @@ func (c *Credentials) Load(environ []string) (l Login, err error) {
 // toolsLogin reads accessKey and secretKey of RocketMQ's tools.yml. Without the file, or one of both, there is no user,
 // as for RocketMQ's tools.
 func toolsLogin(file string) (Login, error) {
-	text, err := os.ReadFile(file)
+	text, err := config.ReadSmallFile(file)
 	if errors.Is(err, fs.ErrNotExist) {
 		return Login{}, nil
 	}

@@ -2,7 +2,6 @@ package configcmd
 
 import (
 	"fmt"
-	"os"
 
 	"github.com/spf13/cobra"
 
@@ -33,7 +32,7 @@ readable only by its owner (chmod 600).`,
 			}
 			files := make([]convert.File, len(args))
 			for i, name := range args {
-				text, err := os.ReadFile(name)
+				text, err := config.ReadSmallFile(name)
 				if err != nil {
 					return command.Usagef("%w", err)
 				}

@@ -98,6 +98,10 @@ func writeFolders(cmd *cobra.Command, file string, nodes, join []string) (result
 	if err != nil {
 		return result, err
 	}
+	if parts := loaded.LocalParts(); len(parts) > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: these may mean something else on the machines: %s\n"+
+			"write paths relative to the cluster file, and set variables in /etc/raftmq/variables.env\n", strings.Join(parts, ", "))
+	}
 	c, root := &loaded.WithLayout(nil).Config, filepath.Join(filepath.Dir(file), foldersDir)
 	record, err := readFolderRecord(root)
 	if err != nil {
@@ -262,6 +266,6 @@ func readFolderFile(path, name string) (folderFile, error) {
 	if err != nil {
 		return folderFile{}, err
 	}
-	text, err := os.ReadFile(path)
+	text, err := config.ReadFile(path)
 	return folderFile{name, text, info.Mode().Perm()}, err
 }

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"syscall"
 
+	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
@@ -32,7 +33,7 @@ type folderRecord struct {
 
 func readFolderRecord(root string) (*folderRecord, error) {
 	r, path := &folderRecord{root: root}, filepath.Join(root, recordFile)
-	text, err := os.ReadFile(path)
+	text, err := config.ReadFile(path)
 	if err == nil {
 		err = json.Unmarshal(text, r)
 	}
@@ -66,7 +67,7 @@ func (r *folderRecord) owns(node, name string) bool {
 	if rootErr != nil || err != nil || !filepath.IsLocal(local) || path != filepath.Join(root, local) {
 		return false
 	}
-	text, err := os.ReadFile(path)
+	text, err := config.ReadFile(path)
 	return err == nil && checksum(text) == r.Files[node][filepath.ToSlash(name)]
 }
 
@@ -77,7 +78,7 @@ func (r *folderRecord) mayWrite(node string, f folderFile) (bool, error) {
 	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) || r.owns(node, f.name) {
 		return true, nil
 	}
-	if text, err := os.ReadFile(path); err != nil || !bytes.Equal(text, f.text) {
+	if text, err := config.ReadFile(path); err != nil || !bytes.Equal(text, f.text) {
 		return false, fmt.Errorf("%s is not as this command wrote it; move it away, and make your changes in the original", path)
 	}
 	return false, nil

@@ -143,6 +143,7 @@ func (v *validation) validate(f *file, s scope) {
 		claim(t.At, "name", kindTopic, t.Name, "Topic:"+t.Name)
 	}
 	for i, g := range f.Groups {
+		g.warnOfLocalTime(v.cmd)
 		f.Groups[i].validate(v.report)
 		claim(g.At, "name", kindGroup, g.Name, "Group:"+g.Name)
 	}

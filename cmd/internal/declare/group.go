@@ -3,11 +3,15 @@ package declare
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/internal/topicattr"
+	"github.com/raftmq/raftmq/internal/when"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -48,6 +52,15 @@ func (g *group) validate(report reporter) {
 	g.Settings = validSettings(g.At, groupKeyed, g.Settings, g.Attributes, report)
 	report(g.At, "retry_policy", unless(g.RetryPolicy == "" || json.Valid([]byte(g.RetryPolicy)), "write RocketMQ's groupRetryPolicy as JSON in a string"))
 	validatePopModes(g.Pop, report)
+}
+
+// warnOfLocalTime warns of a starting point that would be another one on a machine in another time zone.
+func (g *group) warnOfLocalTime(cmd *cobra.Command) {
+	text, _ := g.Settings["start"].(string)
+	at, err := when.Parse(text, time.Now())
+	if _, remote := when.ParseRemote(text, time.Now()); err == nil && errors.Is(remote, when.ErrNoZone) && checkFixedStart(text) == nil {
+		warn(cmd, "%s: the start of consumer group %s has no time zone, so that of this machine is used; write %s", g.At.File(), g.Name, at.Format(time.RFC3339))
+	}
 }
 
 // checkFixedStart refuses a starting point that would be another one in the next run.

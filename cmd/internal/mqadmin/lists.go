@@ -3,7 +3,6 @@ package mqadmin
 import (
 	"context"
 	"fmt"
-	"os"
 	"strings"
 
 	"github.com/raftmq/raftmq/config"
@@ -29,7 +28,7 @@ func updateSubGroupList(ctx context.Context, c *call) error {
 
 // readList reads the file -f, a JSON list, as the field of a body.
 func readList(c *call, field string, body decoder) error {
-	src, err := os.ReadFile(c.text('f', ""))
+	src, err := config.ReadFile(c.text('f', ""))
 	if err != nil {
 		return err
 	}

@@ -76,7 +76,7 @@ const scaleMax = 1000
 // isPrepared needs no running cluster, so that an upgrade which is to repair one is not held up.
 func isPrepared(clusterFile, countFile string, count int) bool {
 	_, err := os.Stat(clusterFile)
-	present, _ := os.ReadFile(countFile) // without it, the cluster is asked
+	present, _ := config.ReadFile(countFile) // without it, the cluster is asked
 	return errors.Is(err, fs.ErrNotExist) || strings.TrimSpace(string(present)) == strconv.Itoa(count)
 }
 

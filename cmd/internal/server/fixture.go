@@ -94,7 +94,7 @@ func advertisedAddress(ctx context.Context, value string, stderr io.Writer) (str
 		var content []byte
 		var err error
 		if wait.Until(ctx, func() bool {
-			content, err = os.ReadFile(file)
+			content, err = config.ReadFile(file)
 			isUnreadable := err != nil && !errors.Is(err, fs.ErrNotExist)
 			return isUnreadable || strings.Contains(config.PlainText(content), "\n")
 		}) != nil {

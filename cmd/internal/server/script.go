@@ -213,7 +213,7 @@ func readFile(path string) (convert.File, error) {
 	if path == "" {
 		return convert.File{}, nil
 	}
-	text, err := os.ReadFile(path)
+	text, err := config.ReadSmallFile(path)
 	if err != nil {
 		return convert.File{}, command.Usagef("%w", err)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
+	"github.com/raftmq/raftmq/remoting/protocol/fastjson"
 )
 
 // The files of RocketMQ's store that define topics and consumer groups. Compose files mount them to start with these.
@@ -30,23 +31,14 @@ const (
 // importStore returns the topics and consumer groups of the files in a RocketMQ store that have not been imported yet.
 // What cannot be imported is reported in log, and is tried again at the next start.
 func importStore(store string, c *config.Loaded, log io.Writer) process.Initial {
-	var topics protocol.TopicConfigSerializeWrapper
-	var groups protocol.SubscriptionGroupWrapper
-	for _, f := range []struct {
-		name   string
-		decode func([]byte) error
-	}{{topicsFile, topics.Decode}, {groupsFile, groups.Decode}} {
-		path := filepath.Join(store, f.name)
-		text, err := os.ReadFile(path)
-		if err == nil && len(text) > 0 {
-			err = f.decode([]byte(config.PlainText(text)))
-		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			fmt.Fprintf(log, "warning: %s is not imported: %v; correct the file, or use mqadmin updateTopic and updateSubGroup\n", path, err)
-		}
-	}
+	topics := readStoreFile[struct {
+		TopicConfigTable map[string]protocol.TopicConfig
+	}](filepath.Join(store, topicsFile), log)
+	groups := readStoreFile[struct {
+		SubscriptionGroupTable map[string]protocol.SubscriptionGroupConfig
+	}](filepath.Join(store, groupsFile), log)
 	marker := filepath.Join(c.DataDir, importedFile)
-	imported, _ := os.ReadFile(marker) // there is none before the first import
+	imported, _ := config.ReadFile(marker) // there is none before the first import
 	for line := range strings.Lines(string(imported)) {
 		switch kind, name, _ := strings.Cut(strings.TrimSpace(line), " "); kind {
 		case "topic":
@@ -70,6 +62,19 @@ func importStore(store string, c *config.Loaded, log io.Writer) process.Initial 
 		}
 	}
 	return initial
+}
+
+// readStoreFile decodes a file of a store. It returns the zero value for one that is missing, empty or unreadable.
+func readStoreFile[T any](path string, log io.Writer) (content T) {
+	text, err := config.ReadFile(path)
+	if err == nil && len(text) > 0 {
+		err = fastjson.Unmarshal([]byte(config.PlainText(text)), &content, fastjson.Limits{})
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		fmt.Fprintf(log, "warning: %s is not imported: %v; correct the file, or use mqadmin updateTopic and updateSubGroup\n", path, err)
+		return *new(T)
+	}
+	return content
 }
 
 // markImported appends the names in done to the importedFile.

@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"net/url"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -104,7 +103,7 @@ func mask(pattern *regexp.Regexp, text string) string {
 
 // learnFile adds the secrets that a cluster file has or names, also one that cannot be loaded.
 func (r *redactor) learnFile(file string) {
-	text, err := os.ReadFile(file)
+	text, err := config.ReadFile(file)
 	if err != nil {
 		return // what cannot be read here cannot get in
 	}
@@ -117,7 +116,7 @@ func (r *redactor) learnFile(file string) {
 		if !filepath.IsAbs(value) {
 			value = filepath.Join(filepath.Dir(file), value)
 		}
-		secret, _ := os.ReadFile(value)
+		secret, _ := config.ReadFile(value)
 		r.learn(string(secret))
 		r.learn(config.PlainText(secret)) // as commands read it
 	}

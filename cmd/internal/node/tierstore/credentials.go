@@ -44,7 +44,7 @@ func webIdentity(t config.Tier, roots *x509.CertPool) (s3store.Source, error) {
 		return nil, credentialsProblem(t, "there is no token file", "set web_identity_token_file, or the variable AWS_WEB_IDENTITY_TOKEN_FILE")
 	}
 	return s3store.FromWebIdentity(stsEndpoint(t), cmp.Or(t.RoleARN, os.Getenv("AWS_ROLE_ARN")), roots, func() (string, error) {
-		token, err := os.ReadFile(file)
+		token, err := config.ReadFile(file)
 		return strings.TrimSpace(config.PlainText(token)), err
 	}), nil
 }

@@ -6,7 +6,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -144,7 +143,7 @@ func loadRoots(file string) (*x509.CertPool, error) {
 	if file == "" {
 		return defaultRoots(), nil
 	}
-	text, err := os.ReadFile(file)
+	text, err := config.ReadFile(file)
 	if err != nil {
 		return nil, config.Problems{{Key: "tier.ca_file", Message: "tier ca_file: " + err.Error()}}
 	}

@@ -6,9 +6,10 @@ import (
 	"crypto/x509"
 	"encoding/asn1"
 	"encoding/pem"
-	"os"
 	"slices"
 	"strings"
+
+	"github.com/raftmq/raftmq/config"
 )
 
 // keyFile is what one file of keys or certificates holds.
@@ -26,7 +27,7 @@ type keyFile struct {
 
 // readKeyFile reads a file by its content, whatever its name ends in.
 func readKeyFile(name string) (*keyFile, error) {
-	data, err := os.ReadFile(name)
+	data, err := config.ReadFile(name)
 	if err != nil {
 		return nil, err
 	}
