@@ -128,6 +128,8 @@ type CatalogOptions struct {
 	// FirstUser returns the super user of a new cluster, which then authenticates and authorizes from its first request.
 	// It is called only when a cluster is created, and nothing is served until it succeeds. Nil: a new cluster is open.
 	FirstUser func() (name, password string, err error)
+	// StartsOpen is called after FirstUser. If it returns true, authentication and authorization stay off. Optional.
+	StartsOpen func() bool
 
 	// StaleUsersMax is how long a broker group with authentication on serves clients while it cannot sync. 0: for ever.
 	StaleUsersMax time.Duration

@@ -21,6 +21,7 @@ type accessHandler struct {
 	router   *router
 	leaders  *leaders
 	logger   hclog.Logger
+	plain    func(group string) []broker.Refusal // may be nil
 }
 
 // Access is the access control of a broker group: whether it is on, and the users with their rules.

@@ -26,11 +26,28 @@ func (h *accessHandler) getRefusals(w http.ResponseWriter, r *http.Request) {
 	}
 	if knows, ok := m.(refusalSource); ok {
 		if refusals, recovered := knows.Refusals(); recovered {
+			refusals.Requests = append(refusals.Requests, h.plainClients(r.PathValue("group"))...)
 			reply(w, http.StatusOK, refusals)
 			return
 		}
 	}
 	reply(w, http.StatusServiceUnavailable, failure(errRecovering))
+}
+
+// PlainConnection is the Request of a Refused that stands for connections without TLS, which tls.plain_clients admits.
+const PlainConnection = "CONNECT"
+
+// plainConnectionCode is its code in the list of a member.
+const plainConnectionCode = -1
+
+func (h *accessHandler) plainClients(group string) (all []broker.Refusal) {
+	if h.plain != nil {
+		all = h.plain(group)
+	}
+	for i := range all {
+		all[i].Code, all[i].Why = plainConnectionCode, "no TLS; admitted only by tls.plain_clients"
+	}
+	return all
 }
 
 // Refusals asks a member which requests it did not allow, or would not have.
@@ -110,6 +127,8 @@ func (c *Checking) add(r *broker.Refusal) {
 	name := strconv.Itoa(int(r.Code))
 	if info, ok := protocol.Lookup(r.Code); ok {
 		name = info.Name
+	} else if r.Code == plainConnectionCode {
+		name = PlainConnection
 	}
 	at := slices.IndexFunc(c.Requests, func(o Refused) bool {
 		return o.User == r.User && o.Client == r.Client && o.Request == name && o.Why == r.Why

@@ -72,7 +72,7 @@ func newHandlers(o Options) *handlers {
 		config:      &configHandler{local: local, topology: topo, peers: others, settings: o.Settings, reloadConfig: o.Reload},
 		nameServers: &nameServerHandler{local: local, slots: make(chan struct{}, nameServerQueriesMax), dial: o.Dial},
 		watch:       &watchHandler{local: local, auth: auth, feeds: feeds{all: map[feedKey]*feed{}}, logger: o.Logger},
-		access:      &accessHandler{local: local, topology: topo, peers: others, router: rt, leaders: all, logger: o.Logger},
+		access:      &accessHandler{local: local, topology: topo, peers: others, router: rt, leaders: all, logger: o.Logger, plain: o.PlainClients},
 		members: &memberHandler{local: local, topology: topo, router: rt, placed: o.Placed, layoutUpdater: layoutUpdater{o.Layout, o.ChangeLayout},
 			logger: o.Logger, reachCache: reachCache{answers: map[string][]Reach{}, at: map[string]time.Time{}}},
 		backups:     &backupHandler{topology: topo, router: rt, version: o.Version, logger: o.Logger},

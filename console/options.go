@@ -83,6 +83,8 @@ type Options struct {
 	RocketMQMetrics prometheus.Gatherer
 	// RequireTLS refuses plain HTTP, except for probes and scrapes.
 	RequireTLS bool
+	// PlainClients returns the clients of a member that tls.plain_clients has admitted, without Code and Why. Optional.
+	PlainClients func(group string) []broker.Refusal
 	// DialAdmin is Credentials.Dial for requests to other nodes. Optional.
 	DialAdmin func(ctx context.Context, address string) (net.Conn, error)
 	Awaited   func() []string // returns Process.Awaited; optional

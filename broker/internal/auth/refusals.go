@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/users"
+	"github.com/raftmq/raftmq/internal/throttle"
 )
 
 // refusalKeysMax bounds the entries of a RefusalLog. The keys contain names that clients choose, so there can be any
@@ -33,6 +34,7 @@ type Refusal struct {
 // were enforced. It is local to the member, and safe for concurrent use.
 type RefusalLog struct {
 	logger  hclog.Logger
+	named   throttle.PerKey                      // by client
 	refused [len(users.DenialNames)]atomic.Int64 // requests that were actually refused, by reason
 
 	mu          sync.Mutex
@@ -58,7 +60,7 @@ const (
 	// expireInterval is the minimum time between two scans of a full log for expired entries. It keeps a flood of refusals
 	// cheap.
 	expireInterval = 10 * time.Second
-	// LogInterval is the minimum time between two log lines about refusals.
+	// LogInterval is the minimum time between two log lines about refusals, unless the second names a new client.
 	LogInterval = 5 * time.Second
 )
 
@@ -88,11 +90,12 @@ func (l *RefusalLog) add(user string, r *rpc.Request, why users.Denial, refused 
 	entry.Last = now
 }
 
-// logRateLimited logs at most one refusal per LogInterval, with the number of refusals skipped since the last line. The
-// reason includes the user name.
+// logRateLimited logs at most one refusal per LogInterval, with the number of refusals skipped since the last line. A
+// client that has not been named lately gets a line anyway. The reason includes the user name.
 func (l *RefusalLog) logRateLimited(now time.Time, key *refusalKey) {
+	isNew := l.named.Allow(key.client)
 	l.mu.Lock()
-	if now.Sub(l.lastLogged) < LogInterval {
+	if !isNew && now.Sub(l.lastLogged) < LogInterval {
 		l.unlogged++
 		l.mu.Unlock()
 		return

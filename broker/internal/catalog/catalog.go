@@ -36,6 +36,7 @@ type Deps struct {
 	Logger          hclog.Logger
 
 	FirstUser     func() (name, password string, err error) // see broker.CatalogOptions
+	StartsOpen    func() bool                               // true if access control stays off beside the first user; may be nil
 	StaleUsersMax func() time.Duration                      // the same
 
 	MayHaveStored  func(ctx context.Context, topic string, since time.Time) bool // see backlog.View

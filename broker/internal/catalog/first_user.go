@@ -23,8 +23,12 @@ func (c *Catalog) firstRecords() ([]*state.CatalogRecord, error) {
 		return nil, fmt.Errorf("cannot create the cluster's first user %q: %w", name, err)
 	}
 	key := access.NewKey(password)
+	user := accessRecord(users.UserPrefix+name, users.EncodeText(users.Record{Key: key[:], Super: true}))
+	if c.deps.StartsOpen != nil && c.deps.StartsOpen() {
+		return []*state.CatalogRecord{user}, nil
+	}
 	return []*state.CatalogRecord{
-		accessRecord(users.UserPrefix+name, users.EncodeText(users.Record{Key: key[:], Super: true})),
+		user,
 		settingRecord(c.deps.Group, settings.KeyAuthentication, "true"),
 		settingRecord(c.deps.Group, settings.KeyAuthorization, "true"),
 	}, nil

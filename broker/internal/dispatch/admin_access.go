@@ -1,6 +1,8 @@
 package dispatch
 
 import (
+	"fmt"
+
 	"github.com/raftmq/raftmq/broker/internal/auth"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/internal/adminaccess"
@@ -32,7 +34,9 @@ func (d *Dispatcher) admit(authorizer *auth.Authorizer, r *rpc.Request) error {
 		return nil
 	}
 	why := adminRefusals[verdict]
-	d.logger.Warn("admin request refused", "code", r.Code, "client", r.Client.String())
+	if d.adminRefused.Allow(fmt.Sprint(r.Client.Addr(), r.Code)) {
+		d.logger.Warn("admin request refused", "code", r.Code, "client", r.Client.String())
+	}
 	if ofAdminCommand {
 		return rpc.Refuse(rpc.ErrNoPermission, "this request belongs to an admin command, so it %s", why)
 	}

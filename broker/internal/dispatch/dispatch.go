@@ -12,6 +12,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/cidr"
+	"github.com/raftmq/raftmq/internal/throttle"
 	"github.com/raftmq/raftmq/internal/tier"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -22,6 +23,7 @@ import (
 type Dispatcher struct {
 	rules         rpc.RuleTable // used until Start is called
 	adminNetworks atomic.Pointer[adminNetworks]
+	adminRefused  throttle.PerKey // limits the log, by client and request code
 	waitBudget    time.Duration
 	roles         *replica.Roles
 	Gate          *rpc.Gate

@@ -5,6 +5,8 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
+	"slices"
 	"strconv"
 	"time"
 
@@ -19,6 +21,26 @@ import (
 // checking is the members' report on the requests that access control does not allow.
 type checking struct{ *console.Checking }
 
+func isPlainConnection(r console.Refused) bool { return r.Request == console.PlainConnection }
+
+// denied returns the requests that access control does not allow.
+func (c *checking) denied() []console.Refused {
+	return slices.DeleteFunc(slices.Clone(c.Requests), isPlainConnection)
+}
+
+func (c *checking) printPlainClients(out io.Writer) {
+	rows := [][]string{{"CLIENT", "LAST"}}
+	for _, r := range c.Requests {
+		if isPlainConnection(r) {
+			rows = append(rows, []string{r.Client, r.Last.Local().Format(time.TimeOnly)})
+		}
+	}
+	if len(rows) > 1 {
+		fmt.Fprintln(out, "\nClients without TLS, which only tls.plain_clients admits:")
+		command.Table(out, rows)
+	}
+}
+
 func (c *checking) print(cmd *cobra.Command) {
 	out := cmd.OutOrStdout()
 	switch {
@@ -29,15 +51,16 @@ func (c *checking) print(cmd *cobra.Command) {
 	default:
 		fmt.Fprintln(out, "Access control is off. Recent requests that it would have refused:")
 	}
-	if len(c.Requests) > 0 {
+	if denied := c.denied(); len(denied) > 0 {
 		rows := [][]string{{"COUNT", "LAST", "USER", "CLIENT", "REQUEST", "WHY"}}
-		for _, r := range c.Requests {
+		for _, r := range denied {
 			rows = append(rows, []string{strconv.FormatInt(r.Count, 10), r.Last.Local().Format(time.TimeOnly), command.OrDash(r.User), r.Client, r.Request, r.Why})
 		}
 		command.Table(out, rows)
 	} else if c.Users > 0 {
 		fmt.Fprintln(out, "none")
 	}
+	c.printPlainClients(out)
 	for _, s := range c.Silent {
 		fmt.Fprintf(cmd.ErrOrStderr(), "not queried: %s\n", command.Plain(command.Readable(s)))
 	}
@@ -46,11 +69,12 @@ func (c *checking) print(cmd *cobra.Command) {
 func newCheck(env command.Environment) *cobra.Command {
 	var a command.Admin
 	var output command.Output
+	var since time.Duration
 	cmd := &cobra.Command{
 		Use: "check", Short: "Show recent requests that were refused, or would be refused", Args: command.Usage(cobra.NoArgs),
 		Long: `Show the requests that any member of the cluster refused in the last 15 minutes. While authentication and
 authorization are off, show the requests that would have been refused. Members record them as soon as the
-first user exists.`,
+first user exists. While tls.plain_clients is set, also show the clients that connect without TLS.`,
 		Example: "  raftmq acl check\n  raftmq acl check -c cluster.hcl -o json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := output.Check(); err != nil {
@@ -60,12 +84,16 @@ first user exists.`,
 			if err != nil {
 				return err
 			}
+			if since > 0 {
+				c.Requests = slices.DeleteFunc(c.Requests, func(r console.Refused) bool { return time.Since(r.Last) > since })
+			}
 			return output.Print(cmd, c, func() { c.print(cmd) })
 		},
 	}
 	a.AddPorts(cmd, env)
 	a.NeedToken()
 	output.Add(cmd)
+	cmd.Flags().DurationVar(&since, "since", 0, "show only what was last seen within this `DURATION`")
 	return cmd
 }
 
@@ -130,7 +158,7 @@ and ROCKETMQ_SECRET_KEY.`
 
 // agreed returns nil if nothing that is sent now would be refused, or a person accepts it.
 func (c *checking) agreed(cmd *cobra.Command, env command.Environment) error {
-	if c.On || c.Users == 0 || len(c.Requests)+len(c.Silent) == 0 {
+	if c.On || c.Users == 0 || len(c.denied())+len(c.Silent) == 0 {
 		return nil
 	}
 	c.print(cmd)

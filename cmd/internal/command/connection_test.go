@@ -146,7 +146,7 @@ func TestProbeSeesWhatAPortAccepts(t *testing.T) {
 		serve func(net.Conn)
 		want  Transport
 	}{
-		"no TLS":              {tlsport.Disabled, tls.NoClientCert, answer, PlainText},
+		"no TLS":              {nil, tls.NoClientCert, answer, PlainText},
 		"permissive":          {tlsport.Permissive, tls.NoClientCert, answer, PlainText},
 		"enforcing":           {tlsport.Enforcing, tls.NoClientCert, answer, TLSOnly},
 		"client certificates": {tlsport.Enforcing, tls.RequireAnyClientCert, answer, TLSOnly},
@@ -162,7 +162,10 @@ func TestProbeSeesWhatAPortAccepts(t *testing.T) {
 				t.Fatal(err)
 			}
 			server.ClientAuth = c.auth
-			ln := tlsport.Listen(socket, c.mode, server, func(net.Addr, error) {})
+			ln := net.Listener(socket)
+			if c.mode != nil {
+				ln = tlsport.Listen(socket, c.mode, server, func(net.Addr, error) {})
+			}
 			var serving sync.WaitGroup
 			defer serving.Wait()
 			defer ln.Close()

@@ -39,7 +39,7 @@ type configInitCommand struct {
 	full   bool
 	tls    bool
 
-	secure, compact, folders bool
+	secure, openClients, compact, folders bool
 
 	floating []string
 
@@ -58,6 +58,9 @@ follower aliases off. With --groups 1, the default for a single host, the aliase
 With --secure, the cluster enforces TLS, authentication and authorization from its first start. The command also
 creates certificates, the password of the super user admin (admin.password), and a context that becomes the
 current one. The file is compact: it lists the nodes and the settings of the broker groups only once.
+
+With --open-clients too, applications need neither TLS nor a login yet, while nodes and administrators do.
+raftmq acl check lists those that lack either, and enforcing both needs no restart; see docs/migration.md.
 
 With --folders, the command also writes nodes/n0, nodes/n1 and so on: the files for /etc/raftmq on each machine,
 with no keys of other nodes. The cluster file then has bootstrap = false, so that empty nodes never create a
@@ -125,6 +128,7 @@ Without FILE, the cluster file is printed with the secrets inline.`,
 	cmd.Flags().StringVar(&o.format, "format", "hcl", "`FORMAT` when printing to standard output: hcl or yaml")
 	cmd.Flags().BoolVar(&o.tls, "tls", false, "also create certificates for the nodes and one for clients")
 	cmd.Flags().BoolVar(&o.secure, "secure", false, "enforce TLS and access control from the first start, and create a super user and a context")
+	cmd.Flags().BoolVar(&o.openClients, "open-clients", false, "with --secure, admit applications without TLS or a login until you enforce them")
 	cmd.Flags().BoolVar(&o.folders, "folders", false, "also write a folder for each machine; the first start then needs raftmq cluster init")
 	cmd.Flags().BoolVar(&o.compact, "compact", false, "list the nodes and shared settings once, without comments (default with --secure)")
 	cmd.Flags().BoolVar(&o.full, "full", false, "include every key with its default value")
@@ -137,6 +141,9 @@ Without FILE, the cluster file is printed with the secrets inline.`,
 func (o *configInitCommand) check() error {
 	if err := config.CheckForm("name", o.name); err != nil {
 		return command.Usagef("--name: %w", err)
+	}
+	if o.openClients && !o.secure {
+		return command.Usagef("--open-clients requires --secure; any other cluster is open anyway")
 	}
 	if o.groups < 1 || o.groups > groupsMax {
 		return command.Usagef("--groups %d: use 1 to %d", o.groups, groupsMax)
@@ -256,6 +263,7 @@ func (o *configInitCommand) clusterWithFiles() config.Config {
 	if o.secure {
 		c.TLS.Mode, c.Admin.User, c.Admin.PasswordFile, c.Admin.RequireLogin = "enforcing", firstUser, passwordFile, true
 		c.Admin.StaleUsersMax = time.Hour
+		c.TLS.PlainClients, c.Admin.AnonymousClients = o.openClients, o.openClients
 	}
 	return c
 }
@@ -342,6 +350,9 @@ func (o *configInitCommand) writeTo(cmd *cobra.Command, file string) error {
 		o.printCopyList(cmd.OutOrStdout(), file)
 	}
 	o.printFailOverAdvice(cmd.OutOrStdout())
+	if o.openClients {
+		fmt.Fprintln(cmd.OutOrStdout(), "note: applications need neither TLS nor a login yet; raftmq acl check lists those that lack one")
+	}
 	if o.secure {
 		result.Context = o.addContext(cmd, file, &c)
 	}

@@ -133,6 +133,9 @@ func plainText(r *report, c *config.Config, p listeners, seen *observed) {
 		addresses []string
 	}{{clientPorts, p.client}, {grpcPorts, p.grpc}, {namesrvPorts, p.namesrv}} {
 		switch open := beyondLoopback(kind.addresses); {
+		case c.TLS.Mode == "enforcing" && c.TLS.PlainClients:
+			r.warn(checkSecurity, kind.of, "tls.plain_clients admits plain text"+plainTextRisk,
+				"when raftmq acl check lists no client without TLS, remove that key, and reload the brokers and NameServers")
 		case c.TLS.Mode == "enforcing":
 			seen.judgePorts(r, kind.of, "the cluster file enforces TLS, but these processes do not: give them the file and restart them")
 		case keysWith(seen.ports[kind.of], command.TLSOnly) != "":

@@ -198,7 +198,7 @@ func (p *process) adminOf(node string, m *members, nameServer string) (service, 
 	o.Certificates = func() []console.Certificate { return p.certificatesInUse(node) }
 	o.Tokens, o.CurrentPeerSecrets = p.tokens(), p.peerSecrets()
 	o.HistoryFile = func(group string) string { return filepath.Join(p.config.MemberDir(node, group), "charts") }
-	o.DialAdmin = p.dialAdmin(node, ln)
+	o.DialAdmin, o.PlainClients = p.dialAdmin(node, ln), p.plainClients
 	o.RocketMQMetrics = p.rocketMQMetrics
 	o.Drainer, o.Dial = m.drain, p.dial()
 	o.Settings, o.Reload = p.settings, p.reloadNow

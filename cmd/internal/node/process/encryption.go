@@ -4,11 +4,13 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"net"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/cmd/internal/node/preamble"
 	"github.com/raftmq/raftmq/cmd/internal/node/tlsport"
 	"github.com/raftmq/raftmq/console"
@@ -39,6 +41,7 @@ func (p *process) loadCertificates(node string) error {
 		logger.Error("clients that verify certificates will refuse to connect", "error", err)
 	}
 	p.certificates = c
+	p.plain.Allow(t.PlainClients)
 	return errors.Join(p.metrics.Register(expiryGauge(c)), p.metrics.Register(trustedExpiries{c}))
 }
 
@@ -89,15 +92,19 @@ func (p *process) hostsOf(node string) (hosts []string) {
 	return hosts
 }
 
-// handshakeFailed returns what logs clients that could not agree on TLS, at most one every few seconds.
+// handshakeFailed returns what logs clients that could not agree on TLS, each host once a minute for each kind of
+// failure.
 func (p *process) handshakeFailed() func(net.Addr, error) {
-	seldom := every(5 * time.Second)
 	return func(client net.Addr, err error) {
-		if !seldom() {
+		host, _, _ := net.SplitHostPort(client.String())
+		isPlain := errors.Is(err, tlsport.ErrPlainText)
+		if !p.tlsFailures.Allow(fmt.Sprint(host, isPlain)) {
 			return
 		}
 		why := []any{"client", client.String(), "error", err}
-		if p.certificates == nil {
+		if isPlain {
+			why = append(why, "next", "turn TLS on in the client (Java: -Dtls.enable=true), or admit applications with tls.plain_clients")
+		} else if p.certificates == nil {
 			why = append(why, "reason", "this node has no certificate that clients could check, see tls in the configuration")
 		} else if fault := p.certificates.Fault(); fault != nil {
 			why = append(why, "reason", fault)
@@ -114,10 +121,24 @@ func (p *process) listen(name, address string, protocols ...string) (net.Listene
 		return ln, err
 	}
 	t, mode := p.config.TLS, tlsport.Permissive
-	if t.Mode == "enforcing" && name != "admin" && name != "metrics" {
+	switch kind, _, _ := strings.Cut(name, "."); {
+	case t.Mode != "enforcing" || kind == "admin" || kind == "metrics":
+	case slices.Contains([]string{"client", "vip", "grpc", "namesrv"}, kind):
+		mode = p.plain.Mode(name)
+	default:
 		mode = tlsport.Enforcing
 	}
 	return tlsport.Listen(ln, mode, p.certificates.Server(clientAuth[t.ClientAuth], protocols...), p.handshakeFailed()), nil
+}
+
+// plainClients is console.Options.PlainClients. The clients of the gRPC port count for every member.
+func (p *process) plainClients(group string) (all []broker.Refusal) {
+	for _, c := range p.plain.List() {
+		if _, of, _ := strings.Cut(c.Port, "."); of == group || of == "" {
+			all = append(all, broker.Refusal{Client: c.Host, Count: c.Connections, First: c.First, Last: c.Last})
+		}
+	}
+	return all
 }
 
 // listenPlain opens a port without TLS.

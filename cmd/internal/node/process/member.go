@@ -114,6 +114,7 @@ func (m *member) open() (err error) {
 	}
 	o.Listener, o.VIPListener, o.Raft.Listener = listeners["client."+g.Name], listeners["vip."+g.Name], listeners["raft."+g.Name]
 	o.FS, o.WallClock = cmp.Or(p.machine.Disk, o.FS), p.machine.Clock
+	o.Catalog.StartsOpen = func() bool { return p.lastRead().Admin.AnonymousClients }
 	o.Tier.Store, o.Raft.Space.Accounts = p.tierStore, &p.disks
 	o.Raft.Secrets, o.Catalog.Secrets, o.RegisterSecrets = p.raftSecrets(g.Name), p.raftSecrets(o.Catalog.Group), p.nameServerSecrets()
 	o.Dial, o.Raft.Dial, o.Raft.ElectionOffset = p.dial(), p.dial(), m.placement().electionOffset

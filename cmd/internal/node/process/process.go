@@ -25,6 +25,7 @@ import (
 	"github.com/raftmq/raftmq/internal/memory"
 	"github.com/raftmq/raftmq/internal/nodes/layout"
 	"github.com/raftmq/raftmq/internal/objectstore"
+	"github.com/raftmq/raftmq/internal/throttle"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/raftlog/diskspace"
@@ -46,6 +47,10 @@ type process struct {
 	certificates *tlsport.Certificates
 	// proxyDial is Options.ProxyDial.
 	proxyDial dialer
+	// plain admits the clients without TLS while tls.plain_clients is set.
+	plain tlsport.PlainClients
+	// tlsFailures limits the log of refused clients.
+	tlsFailures throttle.PerKey
 	// secrets are the Raft secrets, the NameServer secret and the admin token.
 	secrets secrets
 	// nameServerReady says what the NameServer of this process waits for; nil if there is none.

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/raftmq/raftmq/cmd/internal/node/tierstore"
+	"github.com/raftmq/raftmq/cmd/internal/node/tlsport"
 	"github.com/raftmq/raftmq/config"
 )
 
@@ -27,6 +28,7 @@ type reloader struct {
 	// apply takes over what may change while the process runs besides the log level; nil if there is nothing.
 	apply   func(*config.Loaded) error
 	secrets *secrets
+	plain   *tlsport.PlainClients
 	logger  hclog.Logger
 	digests secretDigests // as run saw them last; nil outside a pod
 
@@ -37,7 +39,8 @@ type reloader struct {
 // reload is the service of a process that was configured by load.
 func (p *process) reload(load func() (*config.Loaded, error), apply func(*config.Loaded) error) service {
 	file := p.config.WithLayout(nil)
-	p.reloader = &reloader{started: file.Config, last: file.Config, load: load, apply: apply, secrets: &p.secrets, logger: p.logger, digests: p.digestsAtStart}
+	p.reloader = &reloader{started: file.Config, last: file.Config, load: load, apply: apply, secrets: &p.secrets, plain: &p.plain,
+		logger: p.logger, digests: p.digestsAtStart}
 	p.reloader.read.Store(p.config)
 	return service{"reload", p.reloader.run}
 }
@@ -57,7 +60,7 @@ var reloadable = []string{
 func (r *reloader) takenOver(key string) bool {
 	// A second secret matters only beside a first one, which a reload follows if this process uses it.
 	isSecond := strings.HasSuffix(key, ".second_secret_file") || key == "admin.second_token_file"
-	if key == "log.level" || key == "namesrv.addrs" || isSecond || r.secrets.follows(key) {
+	if slices.Contains([]string{"log.level", "namesrv.addrs", "tls.plain_clients", "admin.anonymous_clients"}, key) || isSecond || r.secrets.follows(key) {
 		return true
 	}
 	return r.apply != nil && slices.ContainsFunc(reloadable, func(end string) bool { return key == end || strings.HasSuffix(key, "."+end) })
@@ -111,6 +114,9 @@ func (r *reloader) reloadFrom(load func() (*config.Loaded, error)) (changed, res
 	}
 	if slices.Contains(changed, "log.level") {
 		r.logger.SetLevel(hclog.LevelFromString(next.Log.Level))
+	}
+	if slices.Contains(changed, "tls.plain_clients") {
+		r.plain.Allow(next.TLS.PlainClients)
 	}
 	restart = slices.DeleteFunc(config.Diff(r.started, file), r.takenOver)
 	r.logger.Info("configuration reloaded", "changed", strings.Join(changed, " "), "needRestart", strings.Join(restart, " "))

@@ -10,14 +10,17 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/node/preamble"
 )
 
-// Mode says what a port accepts.
-type Mode string
+// Mode decides about a connection that begins in plain text. It returns the connection to serve, or nil to refuse it.
+type Mode func(net.Conn) net.Conn
 
-const (
-	Disabled   Mode = "disabled"   // plain text
-	Permissive Mode = "permissive" // both
-	Enforcing  Mode = "enforcing"  // TLS
-)
+// Permissive is the Mode that accepts plain text.
+func Permissive(c net.Conn) net.Conn { return c }
+
+// Enforcing is the Mode that refuses plain text.
+func Enforcing(net.Conn) net.Conn { return nil }
+
+// ErrPlainText is why a client without TLS was refused.
+var ErrPlainText = errors.New("the client sent plain text, but TLS is enforced")
 
 const (
 	// handshakeRecord is the first byte of a TLS connection.
@@ -29,9 +32,6 @@ const (
 // Listen returns a listener that speaks TLS with who begins it. Connections in plain text are those of ln, or closed,
 // as mode has it. failed is told of clients with whom that could not be agreed on.
 func Listen(ln net.Listener, mode Mode, server *tls.Config, failed func(client net.Addr, err error)) net.Listener {
-	if mode == Disabled {
-		return ln
-	}
 	return preamble.Listen(ln, func(c net.Conn) (net.Conn, error) {
 		first, c, err := preamble.Peek(c)
 		switch {
@@ -39,10 +39,12 @@ func Listen(ln net.Listener, mode Mode, server *tls.Config, failed func(client n
 			return nil, err
 		case first == handshakeRecord:
 			return secure(c, server, failed)
-		case mode != Permissive:
-			return nil, errors.New("plain text is not accepted")
 		}
-		return c, nil
+		if admitted := mode(c); admitted != nil {
+			return admitted, nil
+		}
+		failed(c.RemoteAddr(), ErrPlainText)
+		return nil, ErrPlainText
 	})
 }
 

@@ -110,8 +110,9 @@ func load(t *testing.T, f Files, changed func(error)) *Certificates {
 
 func TestModes(t *testing.T) {
 	c := load(t, newIssuer(t).issue(t.TempDir(), "node", time.Now().Add(time.Hour)), nil)
-	for mode, want := range map[Mode][2]bool{Disabled: {true, false}, Permissive: {true, true}, Enforcing: {false, true}} {
-		address := echo(t, mode, c)
+	modes := map[string]Mode{"permissive": Permissive, "enforcing": Enforcing}
+	for mode, want := range map[string][2]bool{"permissive": {true, true}, "enforcing": {false, true}} {
+		address := echo(t, modes[mode], c)
 		silent, err := net.Dial("tcp", address) // holds up nobody
 		if err != nil {
 			t.Fatal(err)
@@ -119,9 +120,6 @@ func TestModes(t *testing.T) {
 		defer silent.Close()
 		if _, err := talk(address, nil); (err == nil) != want[0] {
 			t.Errorf("%s: plain text: %v", mode, err)
-		}
-		if mode == Disabled {
-			continue // it would wait for an answer to its greeting
 		}
 		if name, err := talk(address, c.Client("127.0.0.1")); (err == nil) != want[1] || (err == nil && name != "node") {
 			t.Errorf("%s: TLS: %q, %v", mode, name, err)
