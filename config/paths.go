@@ -10,6 +10,20 @@ import (
 	"strings"
 )
 
+// FindFile returns the cluster file in the directory path, which is the first of cluster.hcl, cluster.yaml and
+// cluster.yml that exists. It returns any other path as it is.
+func FindFile(path string) string {
+	if info, err := os.Stat(path); err != nil || !info.IsDir() {
+		return path
+	}
+	for _, name := range []string{"cluster.hcl", "cluster.yaml", "cluster.yml"} {
+		if _, err := os.Lstat(filepath.Join(path, name)); err == nil {
+			return filepath.Join(path, name)
+		}
+	}
+	return filepath.Join(path, "cluster.hcl")
+}
+
 // resolvePaths expands a leading ~ in the paths of the file and makes them relative to it.
 func (l *loader) resolvePaths(c *Config) {
 	l.placeData(c)

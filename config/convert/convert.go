@@ -60,6 +60,24 @@ type conversion struct {
 // Convert makes the configuration of one cluster of the files of its brokers. The error is [config.Problems].
 func Convert(files []File, o Options) (*Result, error) {
 	c := conversion{config: config.Default()}
+	c.readAll(files)
+	if len(c.problems) > 0 {
+		return nil, c.problems
+	}
+	c.spell()
+	c.takeAll(o.Hosts)
+	c.secrets()
+	if len(c.problems) == 0 {
+		c.problems = c.config.Validate()
+	}
+	if len(c.problems) > 0 {
+		return nil, c.problems
+	}
+	return c.result(), nil
+}
+
+// readAll reads the files of the brokers and of the proxies.
+func (c *conversion) readAll(files []File) {
 	for _, in := range files {
 		if isProxyFile(in) {
 			c.proxies = append(c.proxies, c.readProxy(in, len(files)+len(c.proxies)))
@@ -77,20 +95,11 @@ func Convert(files []File, o Options) (*Result, error) {
 	if len(c.files) == 0 && len(c.proxies) > 0 {
 		c.problems = append(c.problems, config.Problem{Origin: c.proxies[0].name, Message: "this is the file of a proxy", Hint: "add the files of the brokers"})
 	}
-	if len(c.problems) > 0 {
-		return nil, c.problems
-	}
-	c.spell()
-	c.takeAll(o.Hosts)
-	c.secrets()
-	if len(c.problems) == 0 {
-		c.problems = c.config.Validate()
-	}
-	if len(c.problems) > 0 {
-		return nil, c.problems
-	}
+}
+
+func (c *conversion) result() *Result {
 	slices.SortStableFunc(c.remarks, func(a, b Remark) int { return cmp.Or(cmp.Compare(a.file, b.file), cmp.Compare(a.line, b.line)) })
-	return &Result{c.config, c.remarks}, nil
+	return &Result{c.config, c.remarks}
 }
 
 // takeAll takes over, or remarks on, every key of the files.

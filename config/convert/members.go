@@ -62,15 +62,11 @@ func (c *conversion) members(hosts []string) {
 	}
 	nodes := nodes{}
 	for _, f := range c.files {
-		group := groupOf(f)
-		if slices.ContainsFunc(c.config.Brokers, func(b config.Broker) bool { return b.Name == group }) {
+		b, isNew := c.newGroup(f)
+		if !isNew {
 			continue
 		}
-		if e := f.find("brokerName"); e != nil && e.value != group {
-			c.remark(e, "called "+group+" here: a name has letters, digits, - and _")
-		}
-		b := config.DefaultBroker()
-		b.Name = group
+		group := b.Name
 		files := c.filesOf(group)
 		preferred := c.agreed(files, "preferredLeaderId")
 		for _, m := range c.membersOf(files) {
@@ -86,6 +82,20 @@ func (c *conversion) members(hosts []string) {
 		}
 		c.config.Brokers = append(c.config.Brokers, b)
 	}
+}
+
+// newGroup returns the broker group of a file, unless the configuration has it already.
+func (c *conversion) newGroup(f *file) (_ config.Broker, isNew bool) {
+	group := groupOf(f)
+	if slices.ContainsFunc(c.config.Brokers, func(b config.Broker) bool { return b.Name == group }) {
+		return config.Broker{}, false
+	}
+	if e := f.find("brokerName"); e != nil && e.value != group {
+		c.remark(e, "called "+group+" here: a name has letters, digits, - and _")
+	}
+	b := config.DefaultBroker()
+	b.Name = group
+	return b, true
 }
 
 // containers refuses the file of a broker container, which only lists the files of its brokers.

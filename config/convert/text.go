@@ -8,6 +8,11 @@ import (
 
 // Text is the cluster file in a language, "hcl" or "yaml", with the remarks as comments before it.
 func (r *Result) Text(format string) []byte {
+	return append(r.Comments(), config.Write(r.Config, config.Writing{Format: format, OnlyChanged: true, Reveal: true})...)
+}
+
+// Comments returns the remarks as the head of a cluster file.
+func (r *Result) Comments() []byte {
 	var out bytes.Buffer
 	for i := range r.Remarks {
 		if i == 0 {
@@ -18,6 +23,5 @@ func (r *Result) Text(format string) []byte {
 	if len(r.Remarks) > 0 {
 		out.WriteString("\n")
 	}
-	out.Write(config.Write(r.Config, config.Writing{Format: format, OnlyChanged: true, Reveal: true}))
 	return out.Bytes()
 }

@@ -22,7 +22,7 @@ key that was dropped or has a different meaning, and every default that differs.
 You can add the proxy's rmq-proxy.json. Passwords are not copied.
 
 The output contains new secrets for replication, broker registration and the admin ports, so make the file
-readable only by its owner (chmod 600).`,
+readable only by its owner (chmod 600). For production, use raftmq config init --from, which sets safe values.`,
 		Example: `  raftmq config convert broker-a.conf broker-a-s.conf broker-b.conf broker-b-s.conf >cluster.hcl
   raftmq config convert -o yaml broker-n0.conf broker-n1.conf broker-n2.conf >cluster.yaml`,
 		Args: command.Usage(cobra.MinimumNArgs(1)),
@@ -30,13 +30,9 @@ readable only by its owner (chmod 600).`,
 			if err := checkFormat(format); err != nil {
 				return err
 			}
-			files := make([]convert.File, len(args))
-			for i, name := range args {
-				text, err := config.ReadSmallFile(name)
-				if err != nil {
-					return command.Usagef("%w", err)
-				}
-				files[i] = convert.File{Name: name, Text: text}
+			files, err := readBrokerFiles(args)
+			if err != nil {
+				return err
 			}
 			result, err := convert.Convert(files, o)
 			if err != nil {
@@ -48,6 +44,7 @@ readable only by its owner (chmod 600).`,
 			if n := len(result.Remarks); n > 0 {
 				fmt.Fprintf(cmd.ErrOrStderr(), "%d comments at the top of the file describe the differences\n", n)
 			}
+			fmt.Fprint(cmd.ErrOrStderr(), conversionWarning)
 			_, err = cmd.OutOrStdout().Write(result.Text(format))
 			return err
 		},
@@ -56,6 +53,25 @@ readable only by its owner (chmod 600).`,
 	cmd.Flags().StringSliceVar(&o.Hosts, "hosts", nil, "`HOSTS` of the brokers whose files do not set brokerIP1, in file order")
 	command.CompleteFlag(cmd, "output", "hcl", "yaml", "json")
 	return cmd
+}
+
+const conversionWarning = `warning: this file is not safe for production:
+  a full disk deletes unread messages, unless store when_full is "refuse"
+  nodes that have lost their disks begin an empty cluster, unless bootstrap is false
+  clients need neither TLS nor a login
+raftmq config init FILE --from BROKER.CONF,... --hosts HOSTS --secure --folders writes a safe one
+`
+
+func readBrokerFiles(names []string) ([]convert.File, error) {
+	files := make([]convert.File, len(names))
+	for i, name := range names {
+		text, err := config.ReadSmallFile(name)
+		if err != nil {
+			return nil, command.Usagef("%w", err)
+		}
+		files[i] = convert.File{Name: name, Text: text}
+	}
+	return files, nil
 }
 
 func printConversion(cmd *cobra.Command, result *convert.Result) error {

@@ -17,6 +17,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/node/floating/netif"
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/config/convert"
 	"github.com/raftmq/raftmq/internal/shell"
 	"github.com/raftmq/raftmq/internal/vfs"
 )
@@ -44,6 +45,10 @@ type configInitCommand struct {
 	floating []string
 
 	kubernetes, image string
+
+	dataDir  string
+	from     []string
+	template *convert.Template // nil without --from
 }
 
 func newConfigInit(env command.Environment) *cobra.Command {
@@ -66,6 +71,9 @@ With --folders, the command also writes nodes/n0, nodes/n1 and so on: the files 
 with no keys of other nodes. The cluster file then has bootstrap = false, so that empty nodes never create a
 cluster by themselves. Start them, and run raftmq cluster init once.
 
+With --from, the cluster gets the name, the broker groups and the settings of RocketMQ's brokers, and keeps its
+data beside their store. Its members run on --hosts. Comments in the file say what differs.
+
 With --floating, each node advertises a floating address, which another node takes over while it is down. This
 needs Linux machines on one layer-2 network, and turns the aliases off too.
 
@@ -81,6 +89,7 @@ Without FILE, the cluster file is printed with the secrets inline.`,
   raftmq config init cluster.hcl --hosts 10.0.0.10,10.0.0.11,10.0.0.12 --secure --folders
   raftmq config init cluster.hcl --hosts 10.0.0.10,10.0.0.11,10.0.0.12 --groups 1
   raftmq config init cluster.hcl --hosts 10.0.0.10,10.0.0.11,10.0.0.12 --floating 10.0.0.20,10.0.0.21,10.0.0.22
+  raftmq config init cluster.hcl --hosts 10.0.0.10,10.0.0.11,10.0.0.12 --from broker-a.conf --secure --open-clients
   raftmq config init values.yaml --kubernetes mq/raftmq --image registry.example.com/raftmq
   raftmq config init cluster.yaml --full`,
 		Args: command.Usage(cobra.MaximumNArgs(1)),
@@ -88,12 +97,15 @@ Without FILE, the cluster file is printed with the secrets inline.`,
 			if o.folders && (len(args) == 0 || !cmd.Flags().Changed("hosts") || cmd.Flags().Changed("kubernetes")) {
 				return command.Usagef("--folders requires the FILE argument and --hosts, and is not for --kubernetes")
 			}
+			if err := o.readTemplate(cmd); err != nil {
+				return err
+			}
 			if cmd.Flags().Changed("kubernetes") {
 				return o.writeRelease(cmd, args)
 			} else if o.image != "" {
 				return command.Usagef("--image requires --kubernetes")
 			}
-			if len(o.hosts) == 1 && !cmd.Flags().Changed("groups") {
+			if len(o.hosts) == 1 && o.template == nil && !cmd.Flags().Changed("groups") {
 				o.groups = 1
 			}
 			if err := o.check(); err != nil {
@@ -103,7 +115,7 @@ Without FILE, the cluster file is printed with the secrets inline.`,
 				return command.Usagef("--compact and --full are alternatives: use one of them")
 			}
 			if !cmd.Flags().Changed("compact") {
-				o.compact = o.secure && !o.full
+				o.compact = o.secure && !o.full && !o.groupsDiffer()
 			}
 			if o.tls = o.tls || o.secure; len(args) == 0 && o.secure {
 				return command.Usagef("--secure requires the FILE argument, because the certificates are written next to the cluster file")
@@ -122,6 +134,8 @@ Without FILE, the cluster file is printed with the secrets inline.`,
 	}
 	cmd.Flags().StringSliceVar(&o.hosts, "hosts", []string{"10.0.0.10", "10.0.0.11", "10.0.0.12"}, "`HOSTS`, one for each node")
 	cmd.Flags().StringSliceVar(&o.floating, "floating", nil, "floating `ADDRESSES` for clients: one unused IPv4 address for each host")
+	cmd.Flags().StringSliceVar(&o.from, "from", nil, "take the broker groups and settings from these `FILES` of RocketMQ's brokers")
+	cmd.Flags().StringVar(&o.dataDir, "data-dir", defaultDataDir, "`DIRECTORY` for the data on each machine")
 	cmd.Flags().StringVar(&o.name, "name", "RaftNode00", "`NAME` of the first broker group; the others count up from it")
 	cmd.Flags().IntVar(&o.groups, "groups", 3, "`N` broker groups, each with a member on every node; 1 for a single host")
 	cmd.Flags().StringVar(&o.balancer, "balancer", "", "`IP` address of a load balancer that clients connect to, and that sends the PROXY protocol")
@@ -144,6 +158,9 @@ func (o *configInitCommand) check() error {
 	}
 	if o.openClients && !o.secure {
 		return command.Usagef("--open-clients requires --secure; any other cluster is open anyway")
+	}
+	if o.dataDir == "" || (o.folders && !strings.HasPrefix(o.dataDir, "/")) {
+		return command.Usagef("--data-dir %q: write a full path, such as /data/raftmq", o.dataDir)
 	}
 	if o.groups < 1 || o.groups > groupsMax {
 		return command.Usagef("--groups %d: use 1 to %d", o.groups, groupsMax)
@@ -206,13 +223,11 @@ func groupName(first string, i int) string {
 
 // cluster is a configuration with one node for each entry of --hosts.
 func (o *configInitCommand) cluster() config.Config {
-	c := config.Default()
-	c.DataDir, c.Bootstrap = "/var/lib/raftmq", !o.folders
+	c := o.base()
+	c.DataDir, c.Bootstrap = o.dataDir, !o.folders
 	c.Namesrv.Addrs = nil
-	for i := range o.groups {
-		b := config.DefaultBroker()
-		b.Name, b.Store.WhenFull = groupName(o.name, i), "refuse"
-		c.Brokers = append(c.Brokers, b)
+	for i := range c.Brokers {
+		c.Brokers[i].Store.WhenFull = "refuse"
 	}
 	c.Floating.Enabled = len(o.floating) > 0
 	if o.groups > 1 || c.Floating.Enabled {
@@ -270,6 +285,7 @@ func (o *configInitCommand) clusterWithFiles() config.Config {
 
 func (o *configInitCommand) text(c config.Config, format string) []byte {
 	head := "# Start on each machine: raftmq namesrv -c FILE, and raftmq broker -c FILE --node n0 (n1, n2, …).\n# See every key with its default: raftmq config show FILE\n\n"
+	head += o.remarks()
 	if o.compact {
 		return append([]byte(head), config.WriteCompact(c, format)...)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/internal/shell"
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
@@ -44,7 +45,7 @@ func (r release) hosts() []string {
 
 // checkRelease validates the flags and arguments that go with --kubernetes.
 func (o *configInitCommand) checkRelease(cmd *cobra.Command, args []string) (r release, err error) {
-	for _, flag := range []string{"floating", "balancer", "name", "format", "compact", "full"} {
+	for _, flag := range []string{"floating", "balancer", "name", "format", "compact", "full", "data-dir"} {
 		if cmd.Flags().Changed(flag) {
 			return r, command.Usagef("--%s cannot be combined with --kubernetes", flag)
 		}
@@ -102,14 +103,14 @@ func (o *configInitCommand) writeRelease(cmd *cobra.Command, args []string) erro
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(vfs.WriteNew(result.Manifest, manifest, 0o600), vfs.WriteNew(file, values, 0o644)); err != nil {
+	if err := errors.Join(vfs.WriteNew(result.Manifest, manifest, 0o600), vfs.WriteNew(file, append([]byte(o.remarks()), values...), 0o644)); err != nil {
 		return err
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), `wrote %[1]s, which has no secret, and %[2]s. Keep all other files safe, and out of version control
 to install the cluster:
   kubectl apply -f %[2]s
   helm install %[3]s CHART --namespace %[4]s -f %[1]s
-`, file, result.Manifest, r.name, r.namespace)
+`, shell.Quote(file), shell.Quote(result.Manifest), r.name, r.namespace)
 	return command.PrintJSON(cmd, result)
 }
 
