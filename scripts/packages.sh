@@ -166,7 +166,7 @@ in_their_network() {
     cp "$work"/n0/root/etc/raftmq/{cluster.hcl,raft.secret,namesrv.secret,admin.token} "$work/$node/root/etc/raftmq"
   done
   for node in n0 n1 n2; do
-    run $node sh -c "chown -R raftmq /etc/raftmq/*; echo RAFTMQ_NODE=$node >/etc/raftmq/node.env"
+    run $node sh -c "echo RAFTMQ_NODE=$node >/etc/raftmq/node.env"
     run $node systemctl enable --now raftmq-namesrv raftmq-broker
   done
   for node in n0 n1 n2; do await $node; done

@@ -97,7 +97,7 @@ func TestDeployUnitsAreValid(t *testing.T) {
 			text += string(dropIn)
 		}
 		unit := filepath.Join(t.TempDir(), name) // where the program is installed
-		if err := os.WriteFile(unit, []byte(strings.Replace(text, "/usr/bin/raftmq", os.Args[0], 1)), 0o600); err != nil {
+		if err := os.WriteFile(unit, []byte(strings.ReplaceAll(text, "/usr/bin/raftmq", os.Args[0])), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		if out, err := exec.Command(analyze, "verify", "--man=no", "--recursive-errors=no", unit).CombinedOutput(); err != nil || len(out) > 0 {

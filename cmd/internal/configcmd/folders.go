@@ -143,9 +143,6 @@ func writeFolders(cmd *cobra.Command, file string, nodes, join []string) (result
 	for _, node := range gone {
 		err = errors.Join(err, record.prune(cmd.ErrOrStderr(), node))
 	}
-	if config.Format(file) != "hcl" {
-		fmt.Fprintln(cmd.ErrOrStderr(), "warning: the systemd units read cluster.hcl; change their ExecStart to cluster.yaml")
-	}
 	result.Deleted = record.deleted
 	return result, errors.Join(err, record.save())
 }

@@ -23,7 +23,8 @@ func NewBroker(env command.Environment) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "broker -c FILE --node NODE",
 		Short: "Run the broker of one node in a cluster file",
-		Long: `Run a member of every broker group that lists this node as a peer.
+		Long: `Run a member of every broker group that lists this node as a peer. FILE may be a directory with cluster.hcl or
+cluster.yaml.
 
 SIGTERM transfers leadership and removes the node from the routes. Clients that still use its address are
 served until they have all left, for at most the linger setting. A second SIGTERM ends this wait, and SIGINT
@@ -56,6 +57,7 @@ func (o *brokerCommand) run(cmd *cobra.Command) error {
 	if o.settings.File == "" {
 		return command.Usagef("no cluster file; specify one with -c (raftmq config init FILE creates one), or try raftmq server, which needs none")
 	}
+	o.settings.File = config.FindFile(o.settings.File)
 	load := func() (*config.Loaded, error) { return o.settings.Load(cmd, nil) }
 	c, unlisted := load()
 	if o.settings.AnyNode = true; unlisted != nil {

@@ -39,7 +39,17 @@ func serveHealth(ctx context.Context, dir string, awaited func() error) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	ln, err := net.Listen("unix", filepath.Join(dir, rand.Text()[:8]+".sock"))
+	return serveAnswers(ctx, filepath.Join(dir, rand.Text()[:8]+".sock"), func() string {
+		if err := awaited(); err != nil {
+			return err.Error()
+		}
+		return healthy
+	})
+}
+
+// serveAnswers writes the result of respond to each connection of a Unix socket, until ctx ends.
+func serveAnswers(ctx context.Context, socket string, respond func() string) error {
+	ln, err := net.Listen("unix", socket)
 	if err != nil {
 		return err
 	}
@@ -50,10 +60,7 @@ func serveHealth(ctx context.Context, dir string, awaited func() error) error {
 		if err != nil {
 			return err
 		}
-		answer := healthy
-		if err := awaited(); err != nil {
-			answer = err.Error()
-		}
+		answer := respond()
 		conn.SetDeadline(time.Now().Add(healthTimeout))
 		io.WriteString(conn, answer) // a failure shows at the other end
 		conn.Close()

@@ -83,6 +83,8 @@ type process struct {
 	inPod bool
 	// digestsAtStart are from before any secret was read; nil outside a pod.
 	digestsAtStart secretDigests
+	// reloadSocket is where Reload reaches this process; "" for nowhere.
+	reloadSocket string
 }
 
 // newProcess makes the logger and the registry, bounds memory by the cgroup and logs the effective configuration once.
@@ -93,7 +95,7 @@ func newProcess(ctx context.Context, env invocation.Environment, c *config.Loade
 	}
 	p := &process{
 		config:   c,
-		logger:   newLogger(c.Log, env.Stderr),
+		logger:   newLogger(c.Log, logOutput(env)),
 		metrics:  prometheus.NewRegistry(),
 		ports:    ports,
 		notifier: notifierOf(env.Environ),
@@ -104,7 +106,7 @@ func newProcess(ctx context.Context, env invocation.Environment, c *config.Loade
 	if p.inPod {
 		p.digestsAtStart = digestSecrets(&c.Config)
 	}
-	p.notifier.supervised = ports.supervised
+	p.notifier.supervised, p.reloadSocket = ports.supervised, reloadSocket(env.Environ)
 	p.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), buildInfo())
 	p.memory = limitMemory(env.Environ, p.logger)
 	logWarnings(p.logger, c)

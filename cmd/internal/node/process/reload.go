@@ -42,7 +42,14 @@ func (p *process) reload(load func() (*config.Loaded, error), apply func(*config
 	p.reloader = &reloader{started: file.Config, last: file.Config, load: load, apply: apply, secrets: &p.secrets, plain: &p.plain,
 		logger: p.logger, digests: p.digestsAtStart}
 	p.reloader.read.Store(p.config)
-	return service{"reload", p.reloader.run}
+	return service{"reload", func(ctx context.Context) error {
+		var serving sync.WaitGroup
+		defer serving.Wait()
+		if p.reloadSocket != "" {
+			serving.Go(func() { p.reloader.serve(ctx, p.reloadSocket) })
+		}
+		return p.reloader.run(ctx)
+	}}
 }
 
 // reloadable are the settings that brokers take over while they run (broker.Broker.Reload), as they end.
@@ -120,6 +127,9 @@ func (r *reloader) reloadFrom(load func() (*config.Loaded, error)) (changed, res
 	}
 	restart = slices.DeleteFunc(config.Diff(r.started, file), r.takenOver)
 	r.logger.Info("configuration reloaded", "changed", strings.Join(changed, " "), "needRestart", strings.Join(restart, " "))
+	if len(restart) > 0 && r.apply != nil { // most keys mean nothing to a NameServer or a proxy
+		r.logger.Warn("changed settings take effect only after a restart", "keys", strings.Join(restart, " "))
+	}
 	r.last = file
 	r.read.Store(next)
 	return changed, restart, nil

@@ -26,7 +26,7 @@ func SuperviseBroker(ctx context.Context, o Options, node string) error {
 		}
 	}
 	return supervise(ctx, supervisor{
-		env: o.Env, args: withoutFlag(o.Env.Args[1:], "--supervise"), logger: newLogger(c.Log, o.Env.Stderr).Named("supervisor"),
+		env: o.Env, args: withoutFlag(o.Env.Args[1:], "--supervise"), logger: newLogger(c.Log, logOutput(o.Env)).Named("supervisor"),
 		stopTime: c.Linger + stopTimeout + 5*time.Second,
 		power:    power, adminAddress: func() string { return c.AdminAddress(node) },
 		ports: func() []port {

@@ -1,0 +1,72 @@
+package process
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/raftmq/raftmq/cmd/internal/invocation"
+)
+
+// ErrNoReloadSocket means that the process of the unit is still starting, or is of a release before 0.10.
+var ErrNoReloadSocket = errors.New("the running process cannot say how a reload ends")
+
+const reloadTimeout = time.Minute
+
+type reloadAnswer struct {
+	Restart []string `json:"restart"`
+	Error   string   `json:"error"`
+}
+
+// reloadSocket returns the socket in the RuntimeDirectory of one of raftmq's systemd units, or "" outside them.
+func reloadSocket(environ []string) string {
+	if dir := invocation.EnvValue(environ, "RUNTIME_DIRECTORY"); strings.HasPrefix(filepath.Base(dir), "raftmq") {
+		return filepath.Join(dir, "reload.sock")
+	}
+	return ""
+}
+
+// serve reloads for each connection to socket. Unlike SIGHUP, that has an answer.
+func (r *reloader) serve(ctx context.Context, socket string) {
+	os.Remove(socket) // a crash leaves it behind
+	err := serveAnswers(ctx, socket, func() string {
+		_, restart, err := r.reload()
+		answer := reloadAnswer{Restart: restart}
+		if err != nil {
+			answer.Error = err.Error()
+		}
+		text, _ := json.Marshal(answer) // strings always encode
+		return string(text)
+	})
+	if ctx.Err() == nil {
+		r.logger.Warn("systemctl reload cannot learn how a reload ends", "error", err)
+	}
+}
+
+// Reload has the process of the calling systemd unit reload, and returns the changed keys that need a restart.
+func Reload(environ []string) (restart []string, err error) {
+	socket := reloadSocket(environ)
+	if socket == "" {
+		return nil, errors.New("this command is for raftmq's systemd units; run systemctl reload, or send SIGHUP to the process")
+	}
+	conn, err := net.DialTimeout("unix", socket, reloadTimeout)
+	if err != nil {
+		return nil, ErrNoReloadSocket
+	}
+	defer conn.Close()
+	conn.SetDeadline(time.Now().Add(reloadTimeout))
+	var answer reloadAnswer
+	if err := json.NewDecoder(conn).Decode(&answer); err != nil {
+		return nil, fmt.Errorf("the answer to the reload: %w", err)
+	}
+	if answer.Error != "" {
+		return nil, fmt.Errorf("the previous configuration stays: %s", answer.Error)
+	}
+	return answer.Restart, nil
+}
