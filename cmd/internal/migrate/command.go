@@ -24,6 +24,7 @@ type options struct {
 	from   string
 	dryRun bool
 	check  bool
+	finish bool
 	output command.Output
 
 	env command.Environment
@@ -47,14 +48,19 @@ Stop the old cluster only when its clients have moved and the command prints "le
 The second number counts everything that can still become a message there: scheduled messages, retries, pop
 leases and transactions. A count that cannot be determined is reported as unknown and counts as 1.
 
+--dry-run also says what would differ: clients that are untested, cannot log in or pause long in a fail-over,
+settings that would be refused, message sizes and the disk space needed. --finish is the last step. It fails while
+the old cluster has clients or anything left to copy. Otherwise it ends the copy and deletes its progress.
+
 -c, --dir or --context can replace --to, and then supply TLS and the user for the new cluster only. Otherwise,
 set RAFTMQ_TLS_CA for TLS to the new cluster. For the old one, use --from-tls-ca.
 
-The only change to the old cluster is the offsets of the consumer group ` + Group + `,
+Before --finish, the only change to the old cluster is the offsets of the consumer group ` + Group + `,
 which record the progress of the copy. docs/migration.md describes a complete migration.`,
 		Example: `  raftmq migrate --from 10.0.0.1:9876 --to 10.0.0.10:9876 --dry-run   # what would be copied, or how much is left
   raftmq migrate --from 10.0.0.1:9876 --to 10.0.0.10:9876             # until Ctrl-C
-  raftmq migrate --from 10.0.0.1:9876 --to 10.0.0.10:9876 --topic orders --once`,
+  raftmq migrate --from 10.0.0.1:9876 --to 10.0.0.10:9876 --topic orders --once
+  raftmq migrate --from 10.0.0.1:9876 --to 10.0.0.10:9876 --finish`,
 		Args: command.Usage(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd) },
 	}
@@ -63,7 +69,8 @@ which record the progress of the copy. docs/migration.md describes a complete mi
 	cmd.Flags().StringSliceVar(&o.Topics, "topic", nil, "only this `TOPIC`, with the retries and dead letters of its consumer groups; may be repeated")
 	cmd.Flags().BoolVar(&o.All, "all", false, "also copy messages that all consumer groups have read, if the old cluster still has them")
 	cmd.Flags().BoolVar(&o.Once, "once", false, "exit when every queue has been copied to its end")
-	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show what is left to copy without copying it")
+	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show what is left to copy and what would differ, without copying")
+	cmd.Flags().BoolVar(&o.finish, "finish", false, "check that the old cluster is no longer needed, end the copy, and delete its progress")
 	cmd.Flags().BoolVar(&o.check, "check", false, "fail unless nothing is left to copy and nothing waits in the old cluster")
 	cmd.Flags().BoolVar(&o.IgnoreGivenUp, "ignore-given-up", false, "do not wait for transactions that the old cluster has given up; they are still reported")
 	cmd.Flags().StringSliceVar(&o.IgnoreBrokers, "ignore-broker", nil, "do not report the broker `NAME` as missing: it has left the old cluster permanently; may be repeated")
@@ -79,6 +86,9 @@ which record the progress of the copy. docs/migration.md describes a complete mi
 func (o *options) run(cmd *cobra.Command) error {
 	if err := o.output.Check(); err != nil {
 		return err
+	}
+	if o.finish && (o.dryRun || o.Once || len(o.Topics) > 0) {
+		return command.Usagef("--finish ends the migration of the whole cluster, and cannot be combined with --dry-run, --once or --topic")
 	}
 	login, oldLogin, err := o.logins()
 	if err != nil {
@@ -117,17 +127,20 @@ func (o *options) run(cmd *cobra.Command) error {
 	ctx, stop := command.WhileWritable(cmd.Context())
 	defer stop()
 	work := m.Run
-	if o.dryRun {
-		work = m.Plan
+	switch {
+	case o.finish:
+		work = m.Finish
+	case o.dryRun:
+		work = m.Compare
 	}
 	r, err := work(ctx)
-	if errors.Is(err, ErrSame) || errors.Is(err, ErrNoTopic) {
+	if errors.Is(err, ErrSame) || errors.Is(err, ErrNoTopic) || errors.Is(err, ErrFinished) {
 		return command.Usagef("%w", err)
 	}
 	if err != nil {
 		return login.Explain(err)
 	}
-	if err := o.output.Print(cmd, r, func() { r.print(cmd.OutOrStdout()) }); err != nil {
+	if err := o.output.Print(cmd, r, func() { r.print(cmd.OutOrStdout()); r.printDifferences(cmd.ErrOrStderr()) }); err != nil {
 		return err
 	}
 	return o.outcome(r)
@@ -212,7 +225,17 @@ func (r *Report) wrong() (all []string) {
 	return all
 }
 
+func (r *Report) printDifferences(out io.Writer) {
+	for _, d := range r.Differences {
+		fmt.Fprintln(out, "note:", d)
+	}
+}
+
 func (r *Report) print(out io.Writer) {
+	if r.Finished {
+		fmt.Fprintln(out, "the migration is finished, and the old cluster can be stopped")
+		return
+	}
 	number := func(n int64) string { return strconv.FormatInt(n, 10) }
 	rows := [][]string{{"TOPIC", "QUEUES", "COPIED", "LEFT"}}
 	for _, t := range r.Topics {

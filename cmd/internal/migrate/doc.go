@@ -20,9 +20,13 @@
 // carried over behind the copiers (groups.go), and back after an offset reset (reset.go). A [Report] counts what can
 // still become a message in the old cluster (waiting*.go), and then what is left to copy (measure.go).
 //
+// [Mirror.Compare] says beforehand what would differ (differences.go, clients.go, retention.go), and [Mirror.Finish]
+// ends a migration (finish.go).
+//
 // # Invariants
 //
-//  1. The old cluster is only read, but for the consumer group [Group], whose offsets there say how far the copy is.
+//  1. The old cluster is only read, but for the consumer group [Group], whose offsets there say how far the copy is,
+//     and the one that marks a finished migration.
 //  2. A copy names its origin in the property [PropertyOrigin]. Of two numbers, the offsets of Group and the origins
 //     behind them, a mirror finds its place again.
 //  3. A group's offset in the new cluster passes only copies of messages that the group has read in the old one. What

@@ -105,28 +105,6 @@ func (p *plan) addTopic(new []broker, is map[string]protocol.TopicConfig) {
 	}
 }
 
-// dropReserveTimes removes the attributes that ask for a retention time from the topics that are to be created, and
-// returns their names. In RocketMQ they govern only the tiered store, so here they could remove messages earlier than
-// there, or be refused.
-func (p *plan) dropReserveTimes(new []broker) (topics []string) {
-	for _, b := range new {
-		for i := range p.topics[b.name] {
-			t := &p.topics[b.name][i]
-			_, exists := b.topics[t.TopicName]
-			hours, set := t.Attributes[protocol.AttributeReserveTime]
-			hasRetention := (set && hours != "-1") || t.Attributes[topicattr.AttributeRetention] != ""
-			if hasRetention && !exists {
-				t.Attributes = maps.Clone(t.Attributes)
-				delete(t.Attributes, protocol.AttributeReserveTime)
-				delete(t.Attributes, topicattr.AttributeRetention)
-				topics = append(topics, t.TopicName)
-			}
-		}
-	}
-	slices.Sort(topics)
-	return slices.Compact(topics)
-}
-
 // addGroups has every group made on every new broker that lacks it, as on the first old one that has it.
 func (p *plan) addGroups(old, new []broker) {
 	for _, name := range names(old, func(b *broker) map[string]protocol.SubscriptionGroupConfig { return b.groups }) {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftmq/raftmq/client"
@@ -58,6 +59,7 @@ type Mirror struct {
 	originals, copies *client.PullConsumer
 	lightSupport      sync.Map // by the address of an old broker
 	opts              Options
+	finished          atomic.Bool // a look has found finishedGroup
 
 	carried  map[reading]carried // owned by the goroutine of Run
 	ends     int64               // the sum of the old queues' ends at the last report; owned by the goroutine that reports
@@ -125,6 +127,10 @@ func (m *Mirror) look(ctx context.Context) (old, new []broker, p *plan, err erro
 		if slices.ContainsFunc(new, func(n broker) bool { return n.addr == b.addr }) {
 			return nil, nil, nil, fmt.Errorf("%w: broker %s is at %s in both", ErrSame, b.name, b.addr)
 		}
+		if b.progressGroups[finishedGroup] {
+			m.finished.Store(true)
+			return nil, nil, nil, ErrFinished
+		}
 	}
 	if err := m.updateSources(ctx, old); err != nil {
 		return nil, nil, nil, fmt.Errorf("the old cluster: %w", err)
@@ -137,8 +143,8 @@ func (m *Mirror) look(ctx context.Context) (old, new []broker, p *plan, err erro
 	return old, new, p, p.checkPriorities(old)
 }
 
-// Run mirrors until ctx ends, or with Once until all is copied. What fails later than at the first look is tried again,
-// and reported.
+// Run mirrors until ctx ends or the migration is finished, or with Once until all is copied. What fails later than at
+// the first look is tried again, and reported.
 func (m *Mirror) Run(ctx context.Context) (*Report, error) {
 	old, err := m.start(ctx, nil)
 	if err != nil {
@@ -156,10 +162,13 @@ func (m *Mirror) Run(ctx context.Context) (*Report, error) {
 
 	last, cancel := command.WithTimeout(context.WithoutCancel(ctx), lastReportTimeout)
 	defer cancel()
-	if !complete {
+	if !complete && !m.finished.Load() {
 		m.setTrouble(m.catchUp(last, old))
 	}
 	r := m.report(last)
+	if m.finished.Load() { // the copiers may have brought a group back
+		return m.removeProgress(last)
+	}
 	r.complete = complete && !m.hasSourceBeyond(old)
 	return r, nil
 }
@@ -169,7 +178,7 @@ func (m *Mirror) Run(ctx context.Context) (*Report, error) {
 func (m *Mirror) keepUp(ctx context.Context, copiers *sync.WaitGroup, old []broker) (_ []broker, complete bool) {
 	m.launch(ctx, copiers, old)
 	var lookErr error
-	for looked := time.Now(); ; {
+	for looked := time.Now(); !m.finished.Load(); {
 		reached := m.reached()
 		err := errors.Join(lookErr, m.catchUp(ctx, old))
 		if ctx.Err() != nil {
@@ -195,6 +204,7 @@ func (m *Mirror) keepUp(ctx context.Context, copiers *sync.WaitGroup, old []brok
 			}
 		}
 	}
+	return old, false
 }
 
 // reportOften calls Options.Report until ctx ends. It has a goroutine of its own, so that a broker that is slow to
@@ -208,9 +218,15 @@ func (m *Mirror) reportOften(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		if r := m.report(ctx); ctx.Err() == nil {
+		if r := m.report(ctx); ctx.Err() == nil && !m.finished.Load() {
 			m.opts.Report(r)
 		}
+	}
+}
+
+func (m *Mirror) warn(text string) {
+	if m.opts.Warn != nil {
+		m.opts.Warn(text)
 	}
 }
 
@@ -234,12 +250,15 @@ func (m *Mirror) start(ctx context.Context, before []broker) ([]broker, error) {
 		return before, err
 	}
 	p.addProgressGroups(old, new)
-	retained := p.dropReserveTimes(new)
+	refused, err := m.carryRetentions(ctx, old, new, p)
+	if err != nil {
+		return before, err
+	}
 	if err := p.make(ctx, m.to, new); err != nil {
 		return before, fmt.Errorf("the new cluster: %w", err)
 	}
-	if len(retained) > 0 && m.opts.Warn != nil {
-		m.opts.Warn(fmt.Sprintf("the attribute %s was left out, store.retention applies to the topics %s; set their retention with raftmq topic create --retention", protocol.AttributeReserveTime, strings.Join(retained, ", ")))
+	for _, d := range refused {
+		m.warn(d.String())
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

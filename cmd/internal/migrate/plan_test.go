@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -65,20 +66,11 @@ func TestWhereQueuesGo(t *testing.T) {
 	}
 }
 
-func TestReserveTimeIsLeftOut(t *testing.T) {
-	old, new := brokers(4, "a", "b"), brokers(0, "a", "b")
-	for _, b := range old {
-		topic := b.topics["T"]
-		topic.Attributes = map[string]string{"reserve.time": "72", "message.type": "FIFO"}
-		b.topics["T"] = topic
-	}
-	p := planFor(old, new, map[string]bool{"T": true})
-	if topics := p.dropReserveTimes(new); !slices.Equal(topics, []string{"T"}) {
-		t.Errorf("the warning names %v", topics)
-	}
-	for _, b := range new {
-		if got := p.topics[b.name][0].Attributes; len(got) != 1 || got["message.type"] != "FIFO" {
-			t.Errorf("%s is asked for the attributes %v", b.name, got)
+func TestReserveTimeRemovesNothingEarlierThanRocketMQ(t *testing.T) {
+	for ofBrokers, want := range map[time.Duration]string{time.Hour: "2d", 72 * time.Hour: "3d", forever: ""} {
+		got := withReserveTimeOf(map[string]string{"reserve.time": "48", "message.type": "FIFO"}, ofBrokers)
+		if got["retention"] != want || got["reserve.time"] != "" || got["message.type"] != "FIFO" {
+			t.Errorf("brokers keep %s: got %v, want the retention %q", ofBrokers, got, want)
 		}
 	}
 }

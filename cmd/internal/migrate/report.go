@@ -25,6 +25,10 @@ type Report struct {
 	Error   string        `json:"error,omitempty"`   // why groups, or what is new, are not carried over
 	Removed int64         `json:"removed,omitempty"` // messages that the old cluster's retention removed before they were copied
 
+	Differences []Difference `json:"differences,omitempty"` // of Mirror.Compare
+	Finished    bool         `json:"finished,omitempty"`    // the progress is deleted, and nothing else is reported
+
+	queues      []measured
 	leftUnknown string // the first of Unknown that concerns Left
 	complete    bool   // with Options.Once, each queue was copied to its end: Left came later
 }
@@ -88,6 +92,7 @@ func (m *Mirror) report(ctx context.Context) *Report {
 		r.addUnknownLeft(fmt.Sprintf("broker %s is not registered in the old cluster; if it has left for good, add --ignore-broker %[1]s", name))
 	}
 	copiers := m.measure(ctx, r, old, new, p)
+	r.queues = copiers
 	m.addTopics(r, copiers)
 	m.addGroups(ctx, r, &waiting, before, copiers)
 	m.mu.Lock()
