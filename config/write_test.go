@@ -27,8 +27,8 @@ func everything() Config {
 		Cluster: "C", DataDir: "/d", Node: "a", Join: []string{"j:1"}, FeatureLevelMax: 12,
 		Namesrv: Namesrv{":1234", []string{"h:1", "i:2"}, "127.0.0.1:4", 2 * time.Second, 3 * time.Second, 4 * time.Second, 5 * time.Second, "", "a secret of the routes", 6 * time.Second, 1, 5000, 32, 3_000_000, 300_000, 500, 128 * KiB, 20_000, "/n2"},
 		Brokers: []Broker{b},
-		Admin:   Admin{"127.0.0.1:9", []string{"10.0.0.0/8"}, "/t", "the-token-0123456789", false, "root", "/p", true, time.Hour, "/t2"},
-		TLS:     TLS{"/node.pem", "/node.key", "/ca.pem", "enforcing", "require", true},
+		Admin:   Admin{"127.0.0.1:9", []string{"10.0.0.0/8"}, "/t", "the-token-0123456789", false, "root", "/p", true, true, time.Hour, "/t2"},
+		TLS:     TLS{"/node.pem", "/node.key", "/ca.pem", "enforcing", "require", true, true},
 		Tier:    Tier{Directory: "/archive", Prefix: "p", Addressing: "auto", LocalRetention: time.Hour, Interval: time.Minute, UploadRate: MiB, CacheSize: GiB, DeleteDelay: 2 * Day, Backup: true},
 		Log:     Log{"debug", true},
 

@@ -22,6 +22,7 @@ cd "$work/release"
 export PATH=$work/bin:$PATH
 
 fail() { echo "FAILED: $*" >&2; exit 1; }
+. "$root/scripts/lib/page.sh"
 now() { date +%s%3N; }
 k() { "$cluster" run kubectl -n mq "$@"; }
 raftmq_in_pod() { k exec raftmq-0 -c broker -- /raftmq "$@"; }
@@ -38,45 +39,10 @@ await() {
   done
 }
 
-# position HEADING N: the number, among all code blocks of the page, of the Nth one below a heading.
-position() {
-  awk -v heading="$1" -v n="$2" '!code && sub(/^#+ /, "") { here = $0 == heading } /^```/ && (code = !code) { all++; if (here && ++seen == n) print all }' "$page" |
-    grep . || fail "the page has no block $2 below $1"
-}
-
-# block HEADING N prints that code block.
-block() {
-  local at
-  at=$(position "$@") || exit
-  awk -v at="$at" '/^```/ { code = !code; seen += code; next } code && seen == at' "$page"
-}
-
 # run_filled OPTIONS COMMANDS runs commands of the page, with their placeholders filled in.
 run_filled() {
   "$cluster" run bash "$1" pipefail -c \
     "$(sed -e "s|dist/raftmq-VERSION.tgz|$(chart)|" -e "s|REGISTRY/raftmq|raftmq --hosts mq.example.com|" -e "s|mq.example.com|$outside_host|" <<<"$2")"
-}
-
-# follow HEADING N runs a code block. In a transcript, as in those of test/manual, the lines that start with "$ " are the commands.
-follow() {
-  local text line
-  text=$(block "$@")
-  if [[ $text != '$ '* ]]; then run_filled -euxo "$text"; return; fi
-  sed -n 's/^\$ //p' <<<"$text" | while read -r line; do
-    echo "\$ $line"
-    run_filled -euo "$line" </dev/null 2>&1 || exit
-  done | tee "$work/transcript"
-  [ -z "${RECORD:-}" ] || record "$(position "$@")"
-}
-
-# record POSITION writes the last transcript into a code block of the page, and of its translation if it has one.
-record() {
-  local file
-  for file in "${page%.md}".*md; do
-    awk -v at="$1" -v transcript="$work/transcript" '/^```/ { code = !code; seen += code } !(code && seen == at) { print; next }
-      /^```/ { print; while ((getline line <transcript) > 0) print line }' "$file" >"$work/page"
-    cp "$work/page" "$file"
-  done
 }
 
 says() { { "${@:2}" 2>&1 || true; } | grep -- "$1"; }

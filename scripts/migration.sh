@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Moves a running cluster of Apache RocketMQ to raftmq, with producers and consumers of the stock Java client at work, and checks that each group got every
-# acknowledged message. Prints what docs/migration.md shows. Needs a JDK of 11 or newer, Maven and Maven Central.
+# acknowledged message. Needs a JDK of 11 or newer, Maven and Maven Central.
 #
 #   migration.sh [option=value...]
 #

@@ -29,14 +29,7 @@ export ROCKETMQ_IMAGE= # rocketmq-image.sh checks it
 
 step() { printf '\n=== %s  [%ss]\n' "$*" "$SECONDS"; }
 fail() { echo "FAILED: $*" >&2; exit 1; }
-
-# layer NAME LOWER: $work/NAME/root is LOWER, and what is changed there lies in $work/NAME/own/changed.
-layer() {
-  mkdir -p "$work/$1"/{root,own}
-  [ "$2" != / ] || mount -t tmpfs tmpfs "$work/$1/own" # a layer may not lie in the one below
-  mkdir "$work/$1/own"/{changed,work}
-  mount -t overlay overlay -o "lowerdir=$2,upperdir=$work/$1/own/changed,workdir=$work/$1/own/work" "$work/$1/root"
-}
+. scripts/lib/machines.sh
 
 # traces NAME LOWER: the files that are new or different, without records of the system.
 traces() {
@@ -99,57 +92,15 @@ machines() {
   unshare --net "$0" in_their_network
 }
 
-# boot NODE ADDRESS starts a machine over $DEBIAN, with the two packages in /root.
-boot() {
-  local init= options=()
-  layer "$1" "$DEBIAN"
-  cp dist/raftmq_0.9.[01]_"$arch.deb" "$work/$1/root/root"
-  [ -d /run/systemd/system ] || options=(--keep-unit)
-  (
-    [ -d /run/systemd/system ] || own_cgroup "$1"
-    exec systemd-nspawn --quiet --machine="$1" --directory="$work/$1/root" --network-bridge=machines --register=no "${options[@]}" --boot --console=pipe
-  ) </dev/null >"$work/$1/console" 2>&1 &
-  until init=$(pgrep --parent $! --exact systemd); do kill -0 $! || { cat "$work/$1/console"; fail "$1 does not start"; }; done
-  echo "$init" >"$work/$1/init"
-  nsenter --target "$init" --net ip address add "$2/24" dev host0
-  nsenter --target "$init" --net ip link set host0 up
-  for _ in $(seq 60); do
-    case $(on "$1" systemctl is-system-running --wait 2>/dev/null) in running | degraded) return ;; esac
-    sleep 1
-  done
-  fail "$1 does not come up: $(on "$1" systemctl list-jobs 2>&1)"
-}
-
-# own_cgroup NAME: without a systemd outside nobody else keeps the groups of two machines apart.
-own_cgroup() {
-  local hierarchy
-  for hierarchy in /sys/fs/cgroup/systemd /sys/fs/cgroup/unified /sys/fs/cgroup; do
-    [ -e "$hierarchy/cgroup.procs" ] || continue
-    mkdir -p "$hierarchy/raftmq-$$-$1"
-    echo "$BASHPID" >"$hierarchy/raftmq-$$-$1/cgroup.procs"
-  done
-}
-
-# on NODE COMMAND… runs it there; run also shows it.
-on() { nsenter --target "$(cat "$work/$1/init")" --mount --uts --ipc --net --pid --cgroup --root env -i -C /root HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive NAMESRV_ADDR=127.0.0.1:9876 "${@:2}"; }
+# run NODE COMMAND… shows a command, and runs it there.
 run() { echo "$1# ${*:2}"; on "$@" 2>&1 | sed 's/\((Reading database .*\)*(Reading/(Reading/; /debconf: delaying/d'; }
-
-# halt ends machines and client however the script ends.
-halt() {
-  kill $(jobs -p) 2>/dev/null || true
-  wait
-  find /sys/fs/cgroup -depth -type d -path "*/raftmq-$$-*" -exec rmdir {} + 2>/dev/null || true
-}
 
 in_their_network() {
   local node
-  ip link set lo up
-  ip link add machines type bridge
-  ip address add 10.0.0.1/24 dev machines
-  ip link set machines up
+  connect
   trap halt EXIT
   step "three empty machines"
-  for node in 0 1 2; do boot "n$node" "10.0.0.1$node"; done
+  for node in 0 1 2; do boot "n$node" "10.0.0.1$node" dist/raftmq_0.9.[01]_"$arch.deb"; done
 
   step "five commands: a group of three on one machine"
   run n0 apt-get install -qq "./raftmq_0.9.0_$arch.deb"

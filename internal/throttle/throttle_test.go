@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	_ "github.com/raftmq/raftmq/internal/bubble"
 )
 
 func TestEachKeyIsAllowedOnceInAWindow(t *testing.T) {

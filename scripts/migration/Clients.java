@@ -1,16 +1,19 @@
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.apache.rocketmq.acl.common.AclClientRPCHook;
+import org.apache.rocketmq.acl.common.SessionCredentials;
 import org.apache.rocketmq.client.consumer.DefaultMQPushConsumer;
 import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyStatus;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
+import org.apache.rocketmq.client.consumer.rebalance.AllocateMessageQueueAveragely;
 import org.apache.rocketmq.client.producer.DefaultMQProducer;
 import org.apache.rocketmq.common.message.Message;
 import org.apache.rocketmq.common.message.MessageExt;
 
 /**
  * A producer or a consumer of the stock client, with its defaults, until the process is told to end. What was acknowledged or consumed goes into a file, a
- * line each. The address of the NameServer is in NAMESRV_ADDR.
+ * line each. The address of the NameServer is in NAMESRV_ADDR, and the optional login in ROCKETMQ_ACCESS_KEY and ROCKETMQ_SECRET_KEY.
  *
  *   java -cp 'lib/*' Clients.java produce TOPIC FILE NAME   about 100 a second, bodies NAME-1, NAME-2, …; every 50th is delayed by 10 s
  *   java -cp 'lib/*' Clients.java consume TOPIC FILE GROUP  every 100th fails the first time and is consumed when it comes again
@@ -37,8 +40,13 @@ public final class Clients {
         }
     }
 
+    private static AclClientRPCHook login() {
+        String user = System.getenv("ROCKETMQ_ACCESS_KEY");
+        return user == null ? null : new AclClientRPCHook(new SessionCredentials(user, System.getenv("ROCKETMQ_SECRET_KEY")));
+    }
+
     private static void produce(String topic, String name, PrintWriter out) throws Exception {
-        DefaultMQProducer producer = new DefaultMQProducer(name);
+        DefaultMQProducer producer = new DefaultMQProducer(name, login());
         producer.start();
         for (int n = 1; !stopped; n++) {
             Message m = new Message(topic, n % 2 == 0 ? "even" : "odd", "key-" + n, (name + "-" + n).getBytes());
@@ -68,7 +76,7 @@ public final class Clients {
     /** Tries again when a busy machine answers late: a consumer whose start fails may consume all the same, until it is shut down. */
     private static DefaultMQPushConsumer started(String topic, String group, PrintWriter out) throws Exception {
         while (true) {
-            DefaultMQPushConsumer consumer = new DefaultMQPushConsumer(group);
+            DefaultMQPushConsumer consumer = new DefaultMQPushConsumer(group, login(), new AllocateMessageQueueAveragely());
             consumer.subscribe(topic, "*");
             consumer.registerMessageListener((MessageListenerConcurrently) (messages, context) -> consumed(messages, out));
             try {

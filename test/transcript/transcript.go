@@ -37,6 +37,8 @@ func NeedsMachines(page, heading string) bool {
 		return true
 	case "docs/recovery.md":
 		return heading != "Practise a recovery"
+	case "docs/migration.md": // scripts/migration-guide.sh runs the others
+		return !strings.HasPrefix(heading, "Copy ")
 	case "docs/nodes.md":
 		return heading == "Add a node"
 	}

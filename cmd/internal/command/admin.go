@@ -73,7 +73,7 @@ func (a *Admin) Context() (Context, error) {
 	if hasFile && a.Namesrv != "" {
 		return Context{}, Usagef("--namesrv cannot be combined with -c or --dir; use --token-file for the token")
 	}
-	c, err := a.context.load(a.Settings.Env, a.localOnly || hasFile || len(a.Addresses) > 0 || a.Namesrv != "")
+	c, err := a.context.load(a.Settings.Env.Environ, a.localOnly || hasFile || len(a.Addresses) > 0 || a.Namesrv != "")
 	if c.Name != "" && err == nil && len(c.Admin) == 0 && c.Namesrv == "" {
 		err = Usagef("context %s has no admin ports; add them with: raftmq context set %[1]s --admin HOST:PORT", c.Name)
 	}

@@ -104,7 +104,7 @@ func (f *Client) findConnection() (connection, error) {
 	if f.dir != "" {
 		return devConnection(f.dir)
 	}
-	c, err := f.context.load(f.Env, f.Namesrv != "")
+	c, err := f.context.load(f.Env.Environ, f.Namesrv != "")
 	switch {
 	case err != nil:
 	case c.Name != "" && c.Namesrv == "":

@@ -131,6 +131,7 @@ func CompleteContexts(environ []string) cobra.CompletionFunc {
 // contextFlag is --context. It reads the file once, so that addresses and credentials always come from the same
 // context.
 type contextFlag struct {
+	cmd    *cobra.Command // nil if the command has no such flag
 	name   string
 	loaded bool
 	found  Context
@@ -138,39 +139,40 @@ type contextFlag struct {
 }
 
 func (f *contextFlag) add(cmd *cobra.Command, environ []string) {
+	f.cmd = cmd
 	cmd.Flags().StringVar(&f.name, "context", "", "`NAME` of the context to use (default: the current one, unless NAMESRV_ADDR names other NameServers)")
 	cmd.RegisterFlagCompletionFunc("context", CompleteContexts(environ))
 }
 
 // load returns the context of a command, or the zero Context. No part of a context applies if the user has given
 // addresses, so its credentials never go to them.
-func (f *contextFlag) load(env Environment, hasAddresses bool) (Context, error) {
+func (f *contextFlag) load(environ []string, hasAddresses bool) (Context, error) {
 	if hasAddresses {
 		return Context{}, nil
 	}
 	if !f.loaded {
 		f.loaded = true
-		f.found, f.err = findContext(env.Environ, f.name)
-		if f.name == "" && f.found.Name != "" && invocation.EnvValue(env.Environ, "NAMESRV_ADDR") == "" {
+		f.found, f.err = findContext(environ, f.name)
+		if f.cmd != nil && f.name == "" && f.found.Name != "" && invocation.EnvValue(environ, "NAMESRV_ADDR") == "" {
 			if local, err := dev.Open(dev.DefaultDir); err == nil {
-				NoteOtherCluster(env, local)
+				NoteOtherCluster(f.cmd, environ, local)
 			}
 		}
 	}
-	if f.name == "" && f.found.IsOverridden(env.Environ) {
+	if f.name == "" && f.found.IsOverridden(environ) {
 		return Context{}, nil
 	}
 	return f.found, f.err
 }
 
 // NoteOtherCluster says so if commands without flags reach another cluster than a dev cluster that the user may mean.
-func NoteOtherCluster(env Environment, local *dev.Cluster) {
-	source, addresses := "NAMESRV_ADDR", invocation.EnvValue(env.Environ, "NAMESRV_ADDR")
-	if current, _ := findContext(env.Environ, ""); addresses == "" {
+func NoteOtherCluster(cmd *cobra.Command, environ []string, local *dev.Cluster) {
+	source, addresses := "NAMESRV_ADDR", invocation.EnvValue(environ, "NAMESRV_ADDR")
+	if current, _ := findContext(environ, ""); addresses == "" {
 		source, addresses = fmt.Sprintf("the current context %q", current.Name), current.Namesrv
 	}
 	if addresses != "" && !slices.Contains(nameservers.Split(addresses), local.Namesrv()) {
-		fmt.Fprintf(env.Stderr, "note: commands use %s (%s), not the dev cluster; for that, run: export NAMESRV_ADDR=%s\n",
+		fmt.Fprintf(cmd.ErrOrStderr(), "note: commands use %s (%s), not the dev cluster; for that, run: export NAMESRV_ADDR=%s\n",
 			source, Plain(addresses), shell.Quote(local.Namesrv()))
 	}
 }

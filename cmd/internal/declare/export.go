@@ -211,16 +211,12 @@ func (e *kvEntry) survives(format string) bool {
 	return read.KV[0] == *e
 }
 
-// effectiveRules leaves out the denials and their sources that no request can match, with a warning. Releases before
-// 0.9 stored them, and apply refuses them.
+// effectiveRules leaves out the rules and sources that no request can match, with a warning. They have no effect, and
+// apply refuses such denials.
 func effectiveRules(warnings io.Writer, u user) (rules []rule) {
 	for _, r := range u.Rules {
-		if r.Deny == nil {
-			rules = append(rules, r)
-			continue
-		}
 		isUseless := func(sources ...string) bool {
-			err := access.CheckRule(r.Resource, true, sources)
+			err := access.CheckRule(r.Resource, r.Deny != nil, sources)
 			if err != nil {
 				fmt.Fprintf(warnings, "warning: left out of the rules of user %s: %v\n", u.Name, err)
 			}

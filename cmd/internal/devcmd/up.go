@@ -101,7 +101,7 @@ func (o *devUpCommand) run(cmd *cobra.Command) error {
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "The console is at %s\n", d.Config.ConsoleURL(s.Nodes[0].ID))
 	fmt.Fprintf(cmd.OutOrStdout(), "raftmq dev down stops it. For raftmq topic and any RocketMQ client:\nexport NAMESRV_ADDR=%s\n", shell.Quote(d.Namesrv()))
-	command.NoteOtherCluster(o.flags.Env, d)
+	command.NoteOtherCluster(cmd, o.flags.Env.Environ, d)
 	return command.PrintJSON(cmd, s)
 }
 

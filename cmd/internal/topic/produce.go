@@ -216,7 +216,7 @@ func (o *topicProduceCommand) sendAll(ctx context.Context, cmd *cobra.Command, c
 // withGrace returns a context that ends some time after ctx.
 func withGrace(ctx context.Context, grace time.Duration) (context.Context, context.CancelFunc) {
 	later, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	stop := context.AfterFunc(ctx, func() { time.AfterFunc(grace, cancel) })
+	stop := context.AfterFunc(ctx, func() { command.AfterFunc(later, grace, cancel) })
 	return later, func() { stop(); cancel() }
 }
 
