@@ -32,7 +32,7 @@ scp() {
   local target=${*: -1}
   tar -c -C "$(dirname "$2")" . | ssh "${target%:*}" tar -x --no-same-owner --no-overwrite-dir -C "${target#*:}"
 }
-run_filled() { bash "$1" pipefail -c "$2"; }
+run_filled() { bash "${1/x/v}" pipefail -c "$2"; }
 export -f on ssh scp
 export work XDG_CONFIG_HOME=$work/config PATH=$work/package/usr/bin:$PATH
 unset NAMESRV_ADDR ROCKETMQ_ACCESS_KEY ROCKETMQ_SECRET_KEY
@@ -58,13 +58,13 @@ jvm() {
     "-Dlogback.configurationFile=$home/conf/logback_namesrv.xml" -cp "$work/classes:$LIB/*" "${@:2}" >>"$home/out" 2>&1 &
   pid[$1]=$!
 }
-stop() { kill "${pid[$1]}" && { wait "${pid[$1]}" || true; }; }
+stop() { kill "-${2:-TERM}" "${pid[$1]}" && { wait "${pid[$1]}" || true; }; } 2>/dev/null
 
 # shop and billing, with PHASE NAMESERVERS OPTION…, start the producer and the consumer, and wait until they work.
 shop() { NAMESRV_ADDR=$2 jvm shop "${@:3}" Clients produce orders "$work/sent-$1" "shop-$1" && await has 200 "$work/sent-$1"; }
 billing() { NAMESRV_ADDR=$2 jvm billing "${@:3}" Clients consume orders "$work/consumed-$1" billing && await has 200 "$work/consumed-$1"; }
 has() { [ "$(wc -l <"$2")" -ge "$1" ]; }
-failed_sends() { grep -c '^shop-' "$work/shop/out" || true; }
+failed_sends() { grep '^shop-' "$work/shop/out" || true; }
 missing() { comm -23 <(sort "$work"/sent-*) <(sort -u "$work"/consumed-*) | wc -l; }
 
 trap halt EXIT
@@ -112,7 +112,7 @@ await says 'left 0, came to the old cluster 0, delayed there 0' tail -n 1 "$work
 follow 'Finish the migration' 1
 wait $copy || fail "the copy ended with $(tail -n 3 "$work/copy")"
 lacks raftmq_migrate raftmq group list || fail "progress groups are left"
-kill -9 "${pid[broker-a]}" "${pid[broker-a-s]}" "${pid[namesrv]}"
+for server in broker-a broker-a-s namesrv; do stop $server KILL; done
 
 step "The applications are secured"
 processes() { for n in 0 1 2; do on "n$n" sh -c 'pidof raftmq'; done; }
@@ -134,7 +134,6 @@ lacks INFO on n0 journalctl -u raftmq-broker -p warning || fail "the journal has
 on n0 sh -c 'echo broken >>/etc/raftmq/cluster.hcl'
 for unit in raftmq-namesrv raftmq-broker; do ! on n0 systemctl reload $unit || fail "$unit reloads a broken file"; done
 scp -rp nodes/n0/* root@10.0.0.10:/etc/raftmq/
-echo "failed sends so far: $(failed_sends)"
 
 step "The leader is killed"
 leader=$(raftmq cluster status | grep -w leader | grep -owm1 'n[012]' | sed -n 1p)
@@ -143,4 +142,16 @@ await has $(($(wc -l <"$work/sent-secure") + 500)) "$work/sent-secure"
 await raftmq cluster status
 stop shop
 await says '^0$' missing
-echo "acknowledged $(cat "$work"/sent-* | wc -l), failed sends $(failed_sends), missing $(missing), duplicates $(sort "$work"/consumed-* | uniq -d | wc -l)"
+failed_sends
+echo "acknowledged $(cat "$work"/sent-* | wc -l), failed sends $(failed_sends | wc -l), missing $(missing), duplicates $(sort "$work"/consumed-* | uniq -d | wc -l)"
+stop billing
+
+step "A node starts from YAML, with data in another place"
+raftmq config init yaml/cluster.yaml --hosts 10.0.0.10 --folders --data-dir /usr/local/mq/data >/dev/null
+on n0 sh -c 'systemctl stop raftmq-broker && rm -r /etc/raftmq/*'
+scp -rp yaml/nodes/n0/* root@10.0.0.10:/etc/raftmq/
+on n0 systemctl restart raftmq-namesrv raftmq-broker
+raftmq cluster init -c yaml/cluster.yaml
+on n0 test -d /usr/local/mq/data/n0/RaftNode00 || fail "the data is not in data_dir"
+on n0 sh -c 'rm /run/raftmq-broker/reload.sock && systemctl reload raftmq-broker' # as for a process of an earlier release
+await says 'configuration reloaded' on n0 journalctl -u raftmq-broker --lines 5

@@ -1,0 +1,41 @@
+package histories
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestApplicationsAreSecuredAfterTheyHaveMoved(t *testing.T) {
+	withManual(t, func(m *manual) {
+		w := m.install(250)
+		m.workstation = w
+		w.run(m.block("Write the files 1", "--secure", "--secure --open-clients --groups 2")...)
+		w.adaptFile(false)
+		w.run("raftmq config folders cluster.hcl")
+		for node := range m.nodes {
+			m.prepare(node, 10+node)
+			m.start(node)
+		}
+		w.awaitRefusal("no cluster was found", "cluster status")
+		asApplication := " --timeout 2s -n " + production + "10:9876" // in plain text, and without a login
+		send := "topic produce orders -m hello" + asApplication
+		w.run("raftmq cluster init", "raftmq topic create orders", "raftmq "+send)
+		w.awaitRefusal("super user", "topic create other"+asApplication)
+		anonymous, plain, _ := strings.Cut(w.run("raftmq acl check"), "without TLS")
+		m.expect(anonymous, "SEND_MESSAGE", 1)
+		m.expect(plain, w.host, 1)
+
+		w.run("raftmq acl on --yes")
+		w.awaitRefusal("no access key", send)
+		send += " --access-key admin --secret-key-file admin.password"
+		w.run("raftmq " + send)
+		for _, n := range m.nodes {
+			n.replace("cluster.hcl", "plain_clients", "# plain_clients")
+			n.reload()
+		}
+		if _, err := w.raftmq(send); err == nil {
+			t.Error("plain text is accepted after the reload")
+		}
+		m.expect(w.run("raftmq topic consume orders --from first --until-end"), "hello", 2)
+	})
+}
