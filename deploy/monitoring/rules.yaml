@@ -56,7 +56,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          description: This copy refuses sends. Use the other copy, or fail back to this one with raftmq cluster promote, which brings the other copy's messages along. With raftmq tier take-over --group {{ $labels.broker_group }}, all that the other copy has accepted is lost.
+          description: This copy refuses sends. Use the other copy. To fail back, stop the producers, let its backup catch up, and run raftmq cluster promote here. With raftmq tier take-over --group {{ $labels.broker_group }}, all that the other copy has accepted is lost.
           summary: Another copy of broker group {{ $labels.broker_group }} owns its archive
       - alert: RaftmqTierDamaged
         expr: raftmq_tier_damaged_objects > 0

@@ -114,7 +114,7 @@ var (
 		"The disk of {node} is not responding.", "Check the disk and the kernel log. If {node} was the leader, {group} fails over automatically.")
 	TierFenced = rule("tier_fenced", Critical, "RaftmqTierFenced",
 		"Another copy of {group} owns its archive. This copy refuses sends.",
-		"Use the other copy, or fail back to this one with raftmq cluster promote, which brings the other copy's messages along. "+
+		"Use the other copy. To fail back, stop the producers, let its backup catch up, and run raftmq cluster promote here. "+
 			"With raftmq tier take-over --group {group}, all that the other copy has accepted is lost.")
 	TierDamaged = rule("tier_damaged", Critical, "RaftmqTierDamaged",
 		"The archive of {group} has a damaged or missing object. Consumers that need its messages cannot go on.",

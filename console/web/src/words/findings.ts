@@ -44,7 +44,7 @@ export const findingsInChinese: Record<string, [summary: string, action: string]
   group_retiring: ["{group} 正在退役，不再接收新消息。", "请用 raftmq cluster retire-group {group} 查看或继续，或加上 --cancel。"],
   resize_waiting: ["{topic} 的队列数调整等待开始，届时将暂停发送。", "请用 raftmq topic resize {topic} 查看，或加上 --cancel。"],
   retirement_waiting: ["{group} 的退役等待开始。", "请用 raftmq cluster retire-group {group} 查看，或加上 --cancel。"],
-  tier_fenced: ["{group} 的归档已属于它的另一份副本。本副本拒绝发送请求。", "请使用另一份副本，或用 raftmq cluster promote 切回本副本，它会带回另一份副本的消息。如果运行 raftmq tier take-over --group {group}，另一份副本已接收的全部消息都会丢失。"],
+  tier_fenced: ["{group} 的归档已属于它的另一份副本。本副本拒绝发送请求。", "请使用另一份副本。如需切回，请先停止生产者，等它的备份追平，再在本集群运行 raftmq cluster promote。如果运行 raftmq tier take-over --group {group}，另一份副本已接收的全部消息都会丢失。"],
   tier_damaged: ["{group} 的归档中有对象损坏或丢失，需要其中消息的消费者无法继续。", "如果日志中仍有这些消息，Leader 会重新上传。否则请放回该对象并运行 raftmq tier verify --group {group}，或用 raftmq tier skip 放弃其中的消息。"],
   tier_not_configured: ["{group} 使用了对象存储，但 {node} 没有配置。它成为 Leader 后既不能归档，也不能读取已归档的消息。", "请让所有节点使用相同的 tier 配置块和版本。如果要关闭对象存储，请从所有节点删除该配置块，然后运行 raftmq tier off --discard --group {group}；只存在于归档中的消息会丢失。"],
   tier_misplaced: ["{node} 使用的存储桶和前缀下没有 {group} 的归档。", "请更正 {node} 的 tier 配置块，或把归档复制到那里。"],
