@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/raftmq/raftmq/internal/offset"
@@ -23,6 +24,8 @@ type allowance struct {
 	pass int64
 	// passIsFinal says that compactAhead cannot lower pass, so that log must be removed for it.
 	passIsFinal bool
+	// successor is what a follower with a fuller disk would set aside as the leader, while this one need not.
+	successor int64
 
 	nextCount     time.Time
 	snapshotBytes map[offset.Index]int64
@@ -44,7 +47,7 @@ func (t *Cleaner) countAllowance(l Limits, v *LogView, space commitlog.Space, ro
 		return
 	}
 	var err error
-	var consuming, carrying, pass int64
+	var consuming, carrying, pass, successor int64
 	frontBytes := int64(min(t.front.End, v.next) - v.first)
 	if l.keepUnread && v.archive == nil && room < l.free+2*frontBytes*logs {
 		consuming, err = t.backlog.BytesToConsume(t.front.End)
@@ -55,12 +58,17 @@ func (t *Cleaner) countAllowance(l Limits, v *LogView, space commitlog.Space, ro
 	if err == nil && t.state.Survivors().InUse() && room < l.free+4*int64(v.next-v.first) {
 		pass, err = a.bytesForPass(t.node, t.compactor, l, v, space)
 	}
+	isFuller := func(d disk) bool { return !d.needed && d.free < l.free+2*frontBytes }
+	if err == nil && t.count.at.IsZero() && slices.ContainsFunc(v.disks, isFuller) {
+		successor, _, err = t.bytesToCopy(l, v, min(t.front.End, v.next))
+	}
 	if a.nextCount = time.Now().Add(recountPauseFactor * time.Since(began)); err != nil {
 		t.logger.Warn("disk space for consumers and compaction not counted", "error", err)
 		return
 	}
 	a.consuming = max(min(consuming, frontBytes)-space.ReserveBytes/4/logs, 0) // diskspace.Unblocking has that quarter to itself
 	a.carrying, a.pass = carrying, max(pass-t.front.PendingBytes, 0)
+	a.successor = 2 * successor // the copies, and as much for the allowance
 }
 
 // carryGrowth estimates by how much the use of the disk grows if the unread messages are carried for the first time.

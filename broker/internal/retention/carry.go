@@ -22,13 +22,14 @@ const carriedMax = 2_000_000
 
 // carrying is what the Cleaner remembers about carrying during one term.
 type carrying struct {
-	nextExpiry time.Time
-	warned     bool // of an error, since the last success
+	nextJudgement time.Time // see copyingPays
+	nextExpiry    time.Time
+	warned        bool // of an error, since the last success
 }
 
 // carries reports whether unread messages are carried forward.
 func (l Limits) carries(s *state.State) bool {
-	return l.keepUnread && s.Archive() == nil && s.FeatureLevel() >= state.LevelHardening
+	return l.keepUnread && l.free > 0 && s.Archive() == nil && s.FeatureLevel() >= state.LevelHardening
 }
 
 // unreadBefore returns the first ordinal to be carried of each queue that needs the log before end.
@@ -57,7 +58,7 @@ func (t *Cleaner) carryUnread(ctx context.Context, l Limits, v *LogView) {
 	if short, _ := l.shortage(v, 0); !ok || short == noShortage || !l.carries(t.state) {
 		return
 	}
-	if t.hasUnread(v, end.End) && t.worthCopying(l, v) && t.canFreeSegment(l, v) {
+	if t.hasUnread(v, end.End) && t.copyingPays(l, v, &t.carrying.nextJudgement) && t.canFreeSegment(l, v) {
 		t.carry(ctx, l, end.End)
 	}
 }

@@ -44,14 +44,23 @@ func (t *Cleaner) keptBytes(l Limits, v *LogView, end offset.Physical) (total in
 	return total + scheduled + t.state.Survivors().Bytes(), ok && err == nil, err
 }
 
-// worthCopying reports whether the oldest interval, which is to be removed for the size of the log or for disk space,
+// worthCopying is copyingPays for an interval that is due already. If it has unread messages, the size limit gives
+// them up, so they do not count.
+func (t *Cleaner) worthCopying(l Limits, v *LogView) bool {
+	if !v.diskShort {
+		l.keepUnread = false
+	}
+	return t.copyingPays(l, v, &t.nextJudgement)
+}
+
+// copyingPays reports whether the oldest interval, which is to be removed for the size of the log or for disk space,
 // should be emptied. That must free half of the interval, or a pass must free half of the log. If sends or unread
 // messages are at stake, an eighth of the log is enough. A pass frees all of that, so without new messages the copying
-// ends.
-func (t *Cleaner) worthCopying(l Limits, v *LogView) bool {
+// ends. A negative answer stands until next, which limits the cost of counting.
+func (t *Cleaner) copyingPays(l Limits, v *LogView, next *time.Time) bool {
 	began := time.Now()
 	end, _ := v.OldestInterval()
-	if began.Before(t.nextJudgement) {
+	if began.Before(*next) {
 		return false
 	}
 	size, ok, err := t.bytesToCopy(l, v, end.End)
@@ -71,6 +80,6 @@ func (t *Cleaner) worthCopying(l Limits, v *LogView) bool {
 	if err != nil {
 		t.logger.Warn("old log not removed: cannot count the messages that must be kept", "error", err)
 	}
-	t.nextJudgement = time.Now().Add(recountPauseFactor * time.Since(began))
+	*next = time.Now().Add(recountPauseFactor * time.Since(began))
 	return false
 }

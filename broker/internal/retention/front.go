@@ -19,11 +19,12 @@ const recountPauseFactor = 10
 
 // frontCount is the last count of the copies that empty the front.
 type frontCount struct {
-	bytes  int64
-	end    offset.Physical // of the log that was counted
-	logEnd offset.Physical
-	at     time.Time
-	took   time.Duration
+	bytes   int64
+	isFinal bool            // all of that log had been applied
+	end     offset.Physical // of the log that was counted
+	logEnd  offset.Physical
+	at      time.Time
+	took    time.Duration
 }
 
 // isDue reports whether to count again, now that the front ends at end and the log at logEnd.
@@ -54,6 +55,34 @@ func largestSegment(space commitlog.Space, disks diskspace.Group) int64 {
 	return size
 }
 
+// countFront updates t.count for the log up to end. room is the free space above the reserve.
+//
+// Messages become unread again when a consumer group is added or reset. No room was set aside for them, and refusing
+// sends would not make any. So they get at most half of the room until the front advances.
+func (t *Cleaner) countFront(l Limits, v *LogView, end offset.Physical, room int64) error {
+	began, applied := time.Now(), offset.Physical(v.since)
+	if n := len(v.Boundaries); n > 0 {
+		applied += v.Boundaries[n-1].End
+	}
+	size, _, err := t.bytesToCopy(l, v, end)
+	if err != nil {
+		return err
+	}
+	withSnapshots := func(size int64) int64 { return size + (size+l.interval(v)-1)/l.interval(v)*t.node.SnapshotBytes() }
+	size = withSnapshots(size)
+	wasCounted := t.count.isFinal && end <= t.count.end
+	if most := max(t.count.bytes, room/2); wasCounted && size > most && l.carries(t.state) {
+		l.keepUnread = false
+		others, _, err := t.bytesToCopy(l, v, end)
+		if err != nil {
+			return err
+		}
+		size = max(most, withSnapshots(others))
+	}
+	t.count = frontCount{bytes: size, isFinal: end <= applied, end: end, logEnd: v.next, at: time.Now(), took: time.Since(began)}
+	return nil
+}
+
 // measureFront sets aside the room for freeing log, and notes it in v. fullRemark is raftlog.Status.SendsRefused.
 func (t *Cleaner) measureFront(l Limits, v *LogView, disks diskspace.Group, fullRemark string) error {
 	aboveReserve := func(r diskspace.Report) int64 { return r.Free - r.Promised - r.Reserve }
@@ -69,13 +98,9 @@ func (t *Cleaner) measureFront(l Limits, v *LogView, disks diskspace.Group, full
 	case hasRoomForAll && !diskFull:
 		t.count = frontCount{}
 	case t.count.isDue(end, v.next):
-		began := time.Now()
-		size, _, err := t.bytesToCopy(l, v, end)
-		if err != nil {
+		if err := t.countFront(l, v, end, room); err != nil {
 			return err
 		}
-		snapshots := (size + l.interval(v) - 1) / l.interval(v) * t.node.SnapshotBytes()
-		t.count = frontCount{bytes: size + snapshots, end: end, logEnd: v.next, at: time.Now(), took: time.Since(began)}
 	}
 	front.PendingBytes = t.count.bytes
 	uncounted := max(int64(end-max(t.count.end, v.first)), 0)
@@ -87,7 +112,9 @@ func (t *Cleaner) measureFront(l Limits, v *LogView, disks diskspace.Group, full
 		t.countAllowance(l, v, space, room, tightest.Logs())
 	}
 	a := &t.allowance
-	t.node.SetAside(diskspace.Needs{Copies: front.PendingBytes, Compaction: a.pass + a.carrying, Consumers: a.consuming, Redundancy: l.keepUnread})
+	t.node.SetAside(diskspace.Needs{
+		Copies: front.PendingBytes, Compaction: a.pass + a.carrying, Consumers: a.consuming, Successor: a.successor, Redundancy: l.keepUnread,
+	})
 
 	// New messages get half of the room, because they may lengthen the front and need a copy themselves.
 	spare := (tightest.Preallocated + (room-front.PendingBytes)/tightest.Logs() - uncounted) / 2

@@ -1,0 +1,116 @@
+package fulldisk
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/raftlog"
+	"github.com/raftmq/raftmq/remoting/protocol"
+	"github.com/raftmq/raftmq/test/simcluster"
+)
+
+// longInterval exceeds the room between freeMin and the reserve, as an interval does with the default sizes.
+const longInterval = 4 * mib
+
+// The size limit gives unread messages up, so they are no reason to leave the others uncopied.
+func TestSizeLimitAppliesToABacklogAmongKeptMessages(t *testing.T) {
+	for _, kind := range keptKinds {
+		if kind.properties == nil { // kept only for being unread
+			continue
+		}
+		t.Run(kind.name, func(t *testing.T) {
+			simulate(t, oneMember, func(c *cluster) {
+				c.retentionBytes = 2 * mib
+				c.start(100)
+				g, spec := c.Groups[0], client.TopicSpec{Name: kind.sentTo, ReadQueues: 1}
+				if kind.sentTo == table {
+					spec.Attributes = "+cleanup.policy=COMPACTION"
+				}
+				c.Must(c.Client.Admin().CreateTopic(c.Ctx, simcluster.Name, spec))
+				h := protocol.SendMessageHeader{ProducerGroup: "shop", Topic: kind.sentTo, Properties: kind.properties(0)}
+				_, err := c.Client.Invoke(c.Ctx, g.Leader().Address, protocol.CodeSendMessage, &h, make([]byte, 4))
+				c.Must(err)
+				c.sendSlowly(g, 8*mib)
+				c.Pass(reminderDelay / 5)
+				if s := g.Leader().Broker().Status().Raft; int64(s.NextPosition-s.FirstPosition) > c.retentionBytes+2*interval {
+					c.T.Errorf("the log reaches from %d to %d", s.FirstPosition, s.NextPosition)
+				}
+			})
+		})
+	}
+}
+
+// Without a minimum of free space, no unread message is ever copied.
+func TestABacklogGetsTheWholeDiskIfNothingIsRemovedEarly(t *testing.T) {
+	simulate(t, oneMember, func(c *cluster) {
+		c.freeMin, c.sendPause = 0, 50*time.Millisecond
+		c.setInterval(longInterval)
+		c.start(16)
+		c.fill(0)
+		if free := c.Nodes[0].FreeBytes(); free > 2*reserve {
+			c.T.Errorf("sends are refused with %d bytes free", free)
+		}
+	})
+}
+
+// On a disk at its limit, the whole log becomes unread again. The room for copying it has never existed, but that for
+// the messages which nobody reads must outlast the replay.
+func TestAReplayDoesNotStopSendsAtOnce(t *testing.T) {
+	for name, quietBytes := range map[string]int{"all was read": 0, "with a quiet topic": interval / 8} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, oneMember, func(c *cluster) {
+				c.setInterval(2 * longInterval)
+				u := c.startWithQuietTopic()
+				c.Nodes[0].SetDiskBytes(72 * mib)
+				for range 32 {
+					for range quietBytes / bodyBytes {
+						body := make([]byte, bodyBytes)
+						_, err := u.producer.SendTo(u.Ctx, u.queue(quiet), &client.Message{Topic: quiet, Body: body})
+						u.Must(err)
+						u.bodies[quiet] = append(u.bodies[quiet], string(body))
+					}
+					c.Must(u.traffic(interval))
+				}
+				c.leaveFree(c.Nodes[0], freeMin+3*mib)
+				c.Pass(5 * time.Second)
+
+				c.createGroup("replay")
+				c.Must(c.Client.CommitOffset(c.Ctx, "replay", queueOf(u.g), 0))
+				c.Pass(5 * time.Second)
+				c.Must(u.traffic(mib))
+
+				c.fill(0)
+				for _, group := range []string{consumers, "replay"} {
+					c.Must(c.Client.CommitOffset(c.Ctx, group, queueOf(u.g), slices.Max(c.acked[u.g])+1))
+				}
+				c.awaitRecovery()
+				u.check(quiet, 0)
+			})
+		})
+	}
+}
+
+// Leadership returns to a preferred node unless that is short of space. It would then refuse sends and hand over again.
+func TestALeaderThatHandedOverForABacklogStaysShortOfSpace(t *testing.T) {
+	simulate(t, oneGroup, func(c *cluster) {
+		c.setInterval(longInterval)
+		c.start(14, 100, 100)
+		g := c.Groups[0]
+		for g.Leader() == g.Members[0] {
+			c.sendBytes(g, bodyBytes)
+			c.Pass(50 * time.Millisecond)
+		}
+		isShort := func() bool {
+			c.Pass(20 * time.Second)
+			return slices.ContainsFunc(g.Leader().Broker().Status().Raft.Members, func(m raftlog.Member) bool { return m.ShortOfSpace })
+		}
+		if !isShort() {
+			c.T.Errorf("the member may lead again, with %d bytes free", c.Nodes[0].FreeBytes())
+		}
+		if c.read(g, true); isShort() {
+			c.T.Error("the member may not lead, although the backlog is gone")
+		}
+	})
+}
