@@ -87,6 +87,9 @@ func (p *promise) run(capacity int) {
 
 	p.T.Log("a backlog fills the disks, and is consumed")
 	p.sendPause = time.Duration(p.rng.IntN(2)) * 50 * time.Millisecond
+	if p.numbers%2 == 0 {
+		p.rewind()
+	}
 	p.fill(0)
 	p.maybeCrash()
 	for _, g := range p.Groups {
@@ -167,6 +170,14 @@ func (p *promise) insist(g *simcluster.Group, request func() error) {
 		if p.Pass(250 * time.Millisecond); isDiskFull(err) {
 			p.longestPause = max(p.longestPause, time.Since(began))
 		}
+	}
+}
+
+// rewind makes all consumed messages unread again.
+func (p *promise) rewind() {
+	p.T.Log("the consumer group starts again")
+	for _, g := range p.Groups {
+		p.insist(g, func() error { return p.Client.CommitOffset(p.Ctx, consumers, queueOf(g), 0) })
 	}
 }
 
