@@ -24,13 +24,14 @@ const (
 	user, password = "shop", "5f0c1e7a9b3d4c68"
 )
 
-// cluster has three broker groups on three nodes, and a NameServer.
+// cluster has three broker groups on three nodes, a NameServer, and a proxy for the gRPC clients.
 type cluster struct {
 	t            *testing.T
 	program, dir string
 	portBase     int
 	brokers      map[string]*exec.Cmd // by node
-	killLeader   func()               // set by findLeader; only its first call has an effect
+	victim       string               // the node that aim has chosen
+	strike       func()               // set by aim; only its first call has an effect
 }
 
 // startCluster changes only the ports and the data directory of the file that config init writes.
@@ -58,21 +59,25 @@ func startCluster(t *testing.T) *cluster {
 	replace(`namesrv \{`, fmt.Sprintf("namesrv {\n listen = %q\n addrs = [%[1]q]", c.nameServer()))
 	for i := range nodes {
 		node := fmt.Sprintf(`{ id = "n%d", raft = %q, client = %q, admin = %q, grpc = %q }`,
-			i, c.address(i, 0), c.address(i, 5), c.address(i, 30), c.endpoint(i))
+			i, c.address(i, 0), c.address(i, 5), c.address(i, 30), c.address(i, 31))
 		replace(fmt.Sprintf(`\{ id = "n%d".*\}`, i), node)
 	}
 	c.check(os.WriteFile(file, text, 0o600))
 	c.check(os.WriteFile(filepath.Join(c.dir, "user.password"), []byte(password), 0o600))
 
-	c.serve("namesrv", "namesrv")
+	c.serve("namesrv", "namesrv", "-c", "cluster.hcl")
 	for i := range nodes {
-		id := fmt.Sprint("n", i)
-		c.brokers[id] = c.serve(id, "broker", "--node", id)
+		c.startNode(fmt.Sprint("n", i))
 	}
 	c.check(c.insist("cluster", "status"))
 	c.check(c.insist("user", "create", user, "--password-file", "user.password"))
 	c.check(c.insist("acl", "allow", user, "pub,sub", "Topic:*", "Group:*"))
+	c.serve("proxy", "proxy", "--listen", c.proxy(), "--namesrv", c.nameServer(), "--tls-ca", "tls/ca.pem")
 	return c
+}
+
+func (c *cluster) startNode(id string) {
+	c.brokers[id] = c.serve(id, "broker", "--node", id, "-c", "cluster.hcl")
 }
 
 func (c *cluster) check(err error) {
@@ -86,7 +91,7 @@ func (c *cluster) address(node, port int) string {
 	return fmt.Sprintf("127.0.0.%d:%d", node+1, c.portBase+10+50*node+port)
 }
 
-func (c *cluster) endpoint(node int) string { return c.address(node, 31) }
+func (c *cluster) proxy() string { return fmt.Sprint("127.0.0.1:", c.portBase+1) }
 
 func (c *cluster) nameServer() string { return fmt.Sprint("127.0.0.1:", c.portBase) }
 
@@ -99,7 +104,7 @@ func (c *cluster) command(args ...string) *exec.Cmd {
 // serve starts a server, which runs until the test ends. The end of its log is shown if the test has failed.
 func (c *cluster) serve(name string, args ...string) *exec.Cmd {
 	var log bytes.Buffer
-	cmd := c.command(append(args, "-c", "cluster.hcl")...)
+	cmd := c.command(args...)
 	cmd.Stdout, cmd.Stderr = &log, &log
 	c.check(cmd.Start())
 	c.t.Cleanup(func() {
@@ -131,14 +136,19 @@ func (c *cluster) insist(args ...string) error {
 	return eventually(func() error { return c.run(nil, args...) })
 }
 
-// findLeader aims killLeader at the node that leads the first broker group, and so the catalog.
-func (c *cluster) findLeader() {
+// aim makes strike send a signal to the node that leads the first broker group, and so the catalog. It first restarts
+// the node that was killed before.
+func (c *cluster) aim(signal string) {
+	if c.victim != "" {
+		c.startNode(c.victim)
+	}
 	var members []struct{ Group, Node, Role string }
 	c.check(eventually(func() error { return c.run(&members, "cluster", "status") }))
 	for _, m := range members {
 		if m.Group == "RaftNode00" && m.Role == "leader" {
-			c.killLeader = sync.OnceFunc(func() {
-				if err := c.brokers[m.Node].Process.Kill(); err != nil {
+			c.victim = m.Node
+			c.strike = sync.OnceFunc(func() {
+				if err := exec.Command("sh", "-c", fmt.Sprintf("kill -%s %d", signal, c.brokers[m.Node].Process.Pid)).Run(); err != nil {
 					c.t.Error(err)
 				}
 			})

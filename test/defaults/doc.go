@@ -1,20 +1,21 @@
-// Package defaults checks that stock Java consumers with default settings miss no message, on three real nodes from
+// Package defaults checks that stock consumers with default settings miss no message, on three real nodes from
 // raftmq config init --secure.
 //
 //	go test -v ./test/defaults -java 5.5.0
 //
 // It prints a table with a row for each kind of consumer, and a column for each event in its life. A cell says how many
-// messages the consumer group missed, how many the brokers counted as skipped, and whether the lag was right.
+// messages the consumer group missed, how many the brokers counted as skipped, and whether the lag was right. It ends
+// with the longest wait of a message, and the share of the busiest instance.
 //
 // # What it is not
 //
-// It measures no time, and counts no duplicates. Packages compat and v5 test the clients' features.
+// It asserts no time, and counts no duplicates. Packages compat and v5 test the clients' features.
 //
 // # Flow
 //
-// cluster_test.go starts the servers. driver_test.go talks to two JVMs, one for each protocol. The clients get
-// addresses, credentials and TLS, and no other setting. Each row has its own topic and consumer group (row_test.go),
-// and passes through the columns in order (table_test.go).
+// cluster_test.go starts the servers. driver_test.go talks to a process for each client library; those for gRPC use a
+// local proxy. The clients get addresses, credentials and TLS, and no other setting. Each row has its own topic and
+// consumer group (row_test.go), and passes through the columns in order (table_test.go).
 //
 // # Invariants
 //
@@ -24,7 +25,7 @@
 //
 // # Concurrency
 //
-// Each row is a goroutine. The rows wait for each other only before the last column.
+// Each row is a goroutine. The rows wait for each other only before the columns with a fault.
 //
 // # Environment
 //

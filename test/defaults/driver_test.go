@@ -30,7 +30,7 @@ type request struct {
 type answer struct {
 	N     int
 	Error string
-	Sent  []string
+	Sent  map[string]int64 // when each body was acknowledged, ms
 	Got   []delivery
 }
 
@@ -39,12 +39,12 @@ type delivery struct {
 	Ref         int
 }
 
-// driver is a JVM with stock clients.
+// driver is a process with stock clients.
 type driver struct {
 	mu      sync.Mutex
 	in      *json.Encoder
 	count   int
-	waiting map[int]chan answer // nil once the JVM has ended
+	waiting map[int]chan answer // nil once the process has ended
 }
 
 // startDriver runs a script of the compatibility tests until the test ends, and passes each delivery to deliver.

@@ -5,9 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
+	"time"
 
+	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -16,7 +19,7 @@ import (
 type row struct {
 	title, name string
 	do          string // the request that starts a consumer
-	grpc        bool
+	grpc        string // the language of its gRPC client; "" for the Java remoting client
 
 	cluster           *cluster
 	producer, clients *driver
@@ -28,10 +31,17 @@ type row struct {
 	countedAll        int64             // skips, as last reported
 	countedBefore     int64             // countedAll when this column began
 	cell              cell
+	sentAt            map[string]time.Time // by body, in this column
+	takes             time.Duration        // how long a listener needs for the messages that are sent now
 
 	mu         sync.Mutex
-	received   map[string]bool // by body
-	deliveries map[string]int  // by instance
+	received   map[string]arrival // the first, by body
+	deliveries map[string]int     // by instance
+}
+
+type arrival struct {
+	at       time.Time
+	instance string
 }
 
 // cell is the outcome of one column.
@@ -43,7 +53,9 @@ type cell struct {
 func (r *row) deliver(m delivery) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.received[m.Body] = true
+	if _, again := r.received[m.Body]; !again {
+		r.received[m.Body] = arrival{time.Now(), m.Group}
+	}
 	r.deliveries[m.Group]++
 }
 
@@ -66,9 +78,12 @@ func (r *row) send(tag, queues string) []string {
 	}
 	r.serial++
 	var a answer
-	a, r.err = r.producer.ask(request{Do: "send", Topic: r.name, Tag: tag, Body: fmt.Sprint(tag, r.serial), Queues: queues})
-	r.sent = append(r.sent, a.Sent...)
-	return a.Sent
+	body := fmt.Sprintf("takes=%d %s%d", r.takes.Milliseconds(), tag, r.serial)
+	a, r.err = r.producer.ask(request{Do: "send", Topic: r.name, Tag: tag, Body: body, Queues: queues})
+	for body, at := range a.Sent {
+		r.sent, r.sentAt[body] = append(r.sent, body), time.UnixMilli(at)
+	}
+	return slices.Collect(maps.Keys(a.Sent))
 }
 
 // owe is send for messages that the consumer group must get.
@@ -109,6 +124,9 @@ func (r *row) receive(ctx context.Context, instance string) {
 			return err
 		})
 		for _, m := range a.Got {
+			var takes time.Duration
+			_, _ = fmt.Sscanf(m.Body, "takes=%d", &takes) // every body begins so
+			wait.Sleep(ctx, takes*time.Millisecond)
 			_, _ = r.clients.ask(request{Do: "ack", Ref: m.Ref})
 		}
 	}
@@ -140,7 +158,23 @@ func (r *row) awaitDelivery(instance string, send func()) {
 func (r *row) missing(bodies []string) []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(bodies), func(body string) bool { return r.received[body] })
+	return slices.DeleteFunc(slices.Clone(bodies), func(body string) bool { return !r.received[body].at.IsZero() })
+}
+
+// timing returns the longest time from the send of an owed message to its delivery, and the percentage of them that the
+// busiest instance got. Messages from earlier columns wait since began.
+func (r *row) timing(began time.Time) (longest time.Duration, share int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	byInstance, all, most := map[string]int{}, 0, 0
+	for _, body := range r.owed {
+		if got, ok := r.received[body]; ok {
+			byInstance[got.instance]++
+			all, most = all+1, max(most, byInstance[got.instance])
+			longest = max(longest, got.at.Sub(cmp.Or(r.sentAt[body], began)))
+		}
+	}
+	return longest, 100 * most / max(all, 1)
 }
 
 func (r *row) lag() (lag int64) {

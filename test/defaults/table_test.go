@@ -1,6 +1,7 @@
 package defaults
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -23,6 +24,8 @@ type column struct {
 	title        string
 	run          func(*row)
 	pullsMayMiss bool
+	isShared     bool   // each of two gRPC instances must get some messages
+	signal       string // that a leader gets; all rows begin such a column together
 }
 
 var columns = []column{
@@ -30,7 +33,10 @@ var columns = []column{
 	{title: "restart", run: restart},
 	{title: "rolling deployment that adds a tag", run: deploy, pullsMayMiss: true},
 	{title: "reset", run: reset},
-	{title: "leader killed", run: sendAcrossAFailOver},
+	{title: "scale-out", run: scaleOut},
+	{title: "slow listeners", run: sendJobs, isShared: true},
+	{title: "leader killed", run: sendAcrossAFailOver, signal: "KILL"},
+	{title: "power loss", run: sendAcrossAFailOver, signal: "STOP"}, // like a machine without power, it closes no connection
 }
 
 // firstStart owes the consumer group all messages from its first delivery on. The odd queues stay quiet.
@@ -95,33 +101,60 @@ func reset(r *row) {
 	r.command("group", "reset", r.name, "--topic", r.name, "--to", "first")
 }
 
-// sendAcrossAFailOver kills the leader as soon as one row has messages that are not committed yet.
+// sendJobs sends 24 s of work for one instance. Push consumers have 20 listeners, and the others one.
+func sendJobs(r *row) {
+	if r.takes = 100 * time.Millisecond; r.do == "push" || r.do == "orderly" {
+		r.takes *= 20
+	}
+	for range 10 {
+		r.owe(oldTag, "all")
+	}
+	r.takes = 0
+}
+
+// scaleOut starts a second instance when the first has a backlog.
+func scaleOut(r *row) {
+	if r.do == "assign" {
+		r.stop(r.instance())
+		r.stop(r.instance())
+		r.start(newFilter, "all")
+	}
+	sendJobs(r)
+	if r.do == "assign" {
+		r.stop(r.instance())
+		r.start(newFilter, "even")
+	}
+	r.start(newFilter, "odd")
+}
+
+// sendAcrossAFailOver strikes the leader as soon as one row has messages that are not committed yet.
 func sendAcrossAFailOver(r *row) {
 	r.owe(newTag, "all")
-	r.cluster.killLeader()
+	r.cluster.strike()
 	r.owe(newTag, "all")
 	r.owe(oldTag, "all")
 }
 
-// instance returns the only one that runs.
+// instance returns one that runs.
 func (r *row) instance() string { return slices.Collect(maps.Keys(r.running))[0] }
 
 // fill runs a column, and returns the text of its cell.
 func (r *row) fill(t *testing.T, c column) string {
 	began := time.Now()
-	r.owed, r.cell, r.countedBefore = nil, cell{}, r.countedAll
+	r.owed, r.cell, r.countedBefore, r.sentAt = nil, cell{}, r.countedAll, map[string]time.Time{}
 	c.run(r)
 	r.settle()
 	if r.err != nil {
 		t.Errorf("%s, %s: %v", r.title, c.title, r.err)
 		return "not run"
 	}
-	text := fmt.Sprintf("%d missed, %d counted, lag right", r.cell.missed, r.cell.counted)
-	if r.cell.wrongLag != "" {
-		text = strings.Replace(text, "right", r.cell.wrongLag, 1)
+	longest, share := r.timing(began)
+	text := fmt.Sprintf("%d missed, %d counted, lag %s, %.1f s, %d%%", r.cell.missed, r.cell.counted, cmp.Or(r.cell.wrongLag, "right"), longest.Seconds(), share)
+	if c.isShared && r.grpc != "" && share == 100 {
+		t.Errorf("%s, %s: one instance got all messages", r.title, c.title)
 	}
 	t.Logf("%s, %s: %s after %v", r.title, c.title, text, time.Since(began).Round(time.Second))
-	excused := c.pullsMayMiss && !r.grpc && r.cell.missed <= r.cell.counted
+	excused := c.pullsMayMiss && r.grpc == "" && r.cell.missed <= r.cell.counted
 	if r.cell.wrongLag != "" || (r.cell.missed > 0 && !excused) {
 		t.Errorf("%s, %s: %s; missing: %.500s", r.title, c.title, text, fmt.Sprint(r.missing(r.owed)))
 	}
@@ -135,23 +168,29 @@ func TestConsumersMissNothing(t *testing.T) {
 	rows := []*row{
 		{title: "push", do: "push"}, {title: "orderly", do: "orderly"},
 		{title: "lite pull, subscribe", do: "subscribe"}, {title: "lite pull, assign", do: "assign"},
-		{title: "gRPC push", do: "push", grpc: true}, {title: "gRPC simple", do: "simple", grpc: true},
+	}
+	languages := []string{"Java", "Go", "Python", "Node"}
+	for _, language := range languages {
+		for _, do := range []string{"push", "simple"} {
+			rows = append(rows, &row{title: "gRPC " + do + ", " + language, do: do, grpc: language})
+		}
 	}
 	byName := map[string]*row{}
 	for i, r := range rows {
-		r.name, r.running, r.received, r.deliveries = fmt.Sprint(r.do, i), map[string]func(){}, map[string]bool{}, map[string]int{}
+		r.name, r.running, r.received, r.deliveries = fmt.Sprint(r.do, i), map[string]func(){}, map[string]arrival{}, map[string]int{}
 		byName[r.name] = r
 	}
 	deliver := func(m delivery) { byName[strings.Split(m.Group, "/")[0]].deliver(m) }
 	c := startCluster(t)
 	remoting := startDriver(t, deliver, "compat-java.sh", *javaVersion, c.nameServer(), "driver")
-	grpc := startDriver(t, deliver, "compat-v5.sh", "java", c.endpoint(0)+";"+c.endpoint(1)+";"+c.endpoint(2))
+	drivers := map[string]*driver{"": remoting}
+	for _, language := range languages {
+		drivers[language] = startDriver(t, deliver, "compat-v5.sh", strings.ToLower(language), c.proxy())
+	}
 
 	table := make([][]string, len(rows))
 	for i, r := range rows {
-		if r.cluster, r.producer, r.clients = c, remoting, remoting; r.grpc {
-			r.clients = grpc
-		}
+		r.cluster, r.producer, r.clients = c, remoting, drivers[r.grpc]
 		table[i] = []string{r.title}
 	}
 	var filling sync.WaitGroup
@@ -163,13 +202,14 @@ func TestConsumersMissNothing(t *testing.T) {
 				}
 			})
 		}
+		filling.Wait()
 	}
-	last := len(columns) - 1
-	fill(columns[:last])
-	filling.Wait()
-	c.findLeader()
-	fill(columns[last:])
-	filling.Wait()
+	firstFault := slices.IndexFunc(columns, func(c column) bool { return c.signal != "" })
+	fill(columns[:firstFault])
+	for _, fault := range columns[firstFault:] {
+		c.aim(fault.signal)
+		fill([]column{fault})
+	}
 
 	text := "| Consumer"
 	for _, column := range columns {

@@ -8,8 +8,8 @@ import com.alibaba.fastjson.JSONObject;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
-import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -30,12 +30,13 @@ import org.apache.rocketmq.common.message.MessageQueue;
  * Runs clients with their default settings, on requests in the format of the gRPC drivers (test/compat/v5/doc.go).
  *
  * <pre>
- *   {"n":1,"do":"send","topic":"T","tag":"a","body":"b","queues":"all"}    one message to each queue; answer: sent, their bodies
+ *   {"n":1,"do":"send","topic":"T","tag":"a","body":"b","queues":"all"}    one message to each queue; answer: sent, their times by body
  *   {"n":2,"do":"push","group":"G/1","topic":"T","filter":"a"}             also "orderly", "subscribe", and "assign" with "queues"
  *   {"n":3,"do":"stop","group":"G/1"}
  * </pre>
  *
- * "queues" is all, even or odd by queue id, or first for a single queue.
+ * "queues" is all, even or odd by queue id, or first for a single queue. A body that begins with "takes=500 " keeps its
+ * consumer busy for so many milliseconds.
  */
 final class Driver {
     private final DefaultMQProducer producer = new DefaultMQProducer("driver", Users.PUBLISHER.hook());
@@ -70,13 +71,13 @@ final class Driver {
         System.out.println(answer);
     }
 
-    private List<String> send(JSONObject request) throws Exception {
-        List<String> sent = new ArrayList<>();
+    private Map<String, Long> send(JSONObject request) throws Exception {
+        Map<String, Long> sent = new HashMap<>();
         for (MessageQueue queue : queues(request)) {
             String body = request.getString("body") + "@" + queue.getBrokerName() + "/" + queue.getQueueId();
             Message message = new Message(queue.getTopic(), request.getString("tag"), body.getBytes(StandardCharsets.UTF_8));
             Cluster.eventually(FAIL_OVER, () -> producer.send(message, queue));
-            sent.add(body);
+            sent.put(body, System.currentTimeMillis());
         }
         return sent;
     }
@@ -143,6 +144,17 @@ final class Driver {
         for (MessageExt m : messages) {
             String body = new String(m.getBody(), StandardCharsets.UTF_8);
             System.out.println("{\"got\":[{\"group\":" + Json.text(instance) + ",\"body\":" + Json.text(body) + "}]}");
+            if (body.startsWith("takes=")) {
+                work(Long.parseLong(body.split("[= ]")[1]));
+            }
+        }
+    }
+
+    private static void work(long millis) {
+        try {
+            Thread.sleep(millis);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
         }
     }
 }
