@@ -12,6 +12,7 @@
 //     [Committer] (offsets.go) proposes a two-way commit at once, and buffers one-way commits to propose them together.
 //   - handle_reset.go proposes resets, and handle_light.go those of lite topics and light queues. A reset binds the
 //     connected instances (bindings.go), and [ResetGuard] (guard.go) applies each client's [Standing] (standing.go).
+//     Lite pull consumers have to confirm their first commits (replay.go).
 //   - handle_query_offset.go serves the min and max offsets of a queue and the search by timestamp.
 //   - [Initial] (initial.go) records where a consumer group starts when its first heartbeat with a topic arrives.
 //     starting_point.go chooses the offsets, and subscriptions.go keeps the subscription records up to date.

@@ -18,9 +18,10 @@ import (
 // ResetGuard keeps offsets from before a reset from undoing it. Who is bound and who has followed is replicated; the
 // guard itself remembers only what a new leader can do without. It is safe for concurrent use.
 type ResetGuard struct {
-	state     *state.State
-	consumers clients.Consumers
-	groupTime func() int64
+	brokerName string
+	state      *state.State
+	consumers  clients.Consumers
+	groupTime  func() int64
 
 	mu     sync.Mutex
 	queues map[state.GroupQueue]*guardedQueue
@@ -33,6 +34,7 @@ type guardedQueue struct {
 	low, high  offset.Queue // consumers have read from low up to high, inclusive
 	used       time.Time
 	redirected map[clients.Origin]redirects
+	replay     replay
 }
 
 // redirects counts how often a connection, or a host (port 0), was sent to the new offset.
@@ -49,8 +51,8 @@ const (
 )
 
 // NewResetGuard returns a guard. groupTime is in ms.
-func NewResetGuard(s *state.State, consumers clients.Consumers, groupTime func() int64) *ResetGuard {
-	return &ResetGuard{state: s, consumers: consumers, groupTime: groupTime, queues: map[state.GroupQueue]*guardedQueue{}}
+func NewResetGuard(brokerName string, s *state.State, consumers clients.Consumers, groupTime func() int64) *ResetGuard {
+	return &ResetGuard{brokerName: brokerName, state: s, consumers: consumers, groupTime: groupTime, queues: map[state.GroupQueue]*guardedQueue{}}
 }
 
 // StandingOf returns the standing of the client that sent r. clientID is "" if its connection has sent no heartbeat.

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
@@ -65,6 +66,8 @@ type Committer struct {
 	deferred int                          // how many commits the last flush left in pending because of quotas
 	added    wait.Bell                    // rung when a commit is added to pending
 	full     wait.Bell                    // rung when pending reaches gatheredMax, or must not wait
+
+	held map[boundInstance]map[offsetKey]pendingCommit // one-way commits that await the status of their sender
 }
 
 // pendingCommit is a buffered one-way commit with the leader term in which it arrived. Term 0 marks a commit that is late in any term.
@@ -91,7 +94,7 @@ type commitRoute struct {
 // relay sends buffered commits to the leader when this member no longer leads, and returns false if it cannot do so now.
 func NewCommitter(log rpc.Replicated, interval time.Duration, leaderTerm func() offset.Term, relay func([]state.OffsetCommit) bool) *Committer {
 	return &Committer{state: log.State, log: log, interval: interval, leaderTerm: leaderTerm, relay: relay, pending: map[offsetKey]pendingCommit{},
-		furthest: map[offsetKey]highWater{},
+		furthest: map[offsetKey]highWater{}, held: map[boundInstance]map[offsetKey]pendingCommit{},
 		proposed: map[offsetKey]proposedCommit{}, awaited: map[offsetKey]proposedCommit{}, deleting: map[string]int{}, routes: map[offsetKey]commitRoute{}, added: wait.NewBell(), full: wait.NewBell()}
 }
 
@@ -143,7 +146,15 @@ func (cm *Committer) Add(c state.OffsetCommit, r *rpc.Request) {
 	k, term := keyOf(c), cm.leaderTerm()
 	route := commitRoute{r.Conn.ID(), r.Client, term}
 	late := r.Forwarded && (!r.Client.IsValid() || cm.routes[k] != route) || cm.isPopped(c)
-	if valid := cm.prepareLocked(&c); !cm.Guard.predatesReset(c, r, false) && valid && !(late && cm.lowersLocked(c)) {
+	valid := cm.prepareLocked(&c)
+	sender := boundInstance{c.Group, cm.Guard.unconfirmedSender(c, clients.OriginOf(r))}
+	switch {
+	case cm.Guard.predatesReset(c, r, false), !valid, late && cm.lowersLocked(c):
+	case sender.clientID != "":
+		if cm.holdLocked(sender, pendingCommit{c, term, cm.billOf(c, r)}) {
+			defer cm.askStatus(sender) // without the lock
+		}
+	default:
 		if term != 0 && cm.isStoredLocked(c) { // as with most commits: consumers repeat those of idle queues
 			delete(cm.pending, k)
 			cm.keepClockLocked()

@@ -57,6 +57,9 @@ func (p *puller) redirect(r *rpc.Request, q *pull, wasParked bool) bool {
 		return p.deliverReset(r, q, wasParked, current, &follow)
 	case standing == offsets.Following, guard.HasRead(queue, q.from):
 		q.followed = reset.ID
+		if standing == offsets.Following && q.isLite(r) {
+			guard.NoteLitePull(queue, id)
+		}
 		guard.NoteRead(queue, reset.ID, q.from)
 	}
 	return false
