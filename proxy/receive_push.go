@@ -15,6 +15,8 @@ import (
 const (
 	// busyPause is the time between two looks of a busy instance.
 	busyPause = 500 * time.Millisecond
+	// refillPause is how long a nearly full window waits for the next message to be finished, before it takes a few.
+	refillPause = 100 * time.Millisecond
 	// The client for Python runs its receives on a pool of at least pythonReceivers threads. If they are all in use, a
 	// receive waits only for pythonPoll, because others may be queued behind it.
 	pythonReceivers = 5
@@ -103,13 +105,16 @@ func (r *renewals) grant(a *pushAnswer, nextLook time.Time) (g grant, retryAt ti
 	now := time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	room, idle := r.window.size(now)-r.window.ahead(), r.window.capacity(now)-len(r.held)
+	size := r.window.size(now)
+	room, idle := size-r.window.ahead(), r.window.capacity(now)-len(r.held)
 	if now.Sub(r.settled[assignment{}]) < renewEvery { // it acknowledges through other proxies too, so it holds fewer
 		idle = room
 	}
 	switch {
 	case room <= 0:
 		g, room, retryAt = grant{isBusy: true, isProbe: true}, 1, r.window.nextProbe(a.ordered)
+	case size > defaultListeners && room < min(size/4, batchMax): // it has enough to do until a larger answer fits
+		g.isBusy, retryAt = true, r.window.progressed.Add(refillPause)
 	case idle <= 0:
 		g.isBusy, r.window.probes = true, 0
 	default:
