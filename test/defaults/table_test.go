@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +15,7 @@ import (
 )
 
 var javaVersion = flag.String("java", "", "the version of the Java remoting client with which TestConsumersMissNothing runs")
+var onlyRows = flag.String("rows", "", "run only the rows whose titles match this regular expression")
 
 const (
 	oldTag, newTag       = "paid", "refunded"
@@ -169,11 +171,14 @@ func TestConsumersMissNothing(t *testing.T) {
 		{title: "push", do: "push"}, {title: "orderly", do: "orderly"},
 		{title: "lite pull, subscribe", do: "subscribe"}, {title: "lite pull, assign", do: "assign"},
 	}
-	languages := []string{"Java", "Go", "Python", "Node"}
-	for _, language := range languages {
+	for _, language := range []string{"Java", "Go", "Python", "Node"} {
 		for _, do := range []string{"push", "simple"} {
 			rows = append(rows, &row{title: "gRPC " + do + ", " + language, do: do, grpc: language})
 		}
+	}
+	wanted := regexp.MustCompile(*onlyRows)
+	if rows = slices.DeleteFunc(rows, func(r *row) bool { return !wanted.MatchString(r.title) }); len(rows) == 0 {
+		t.Fatalf("no row matches %q", *onlyRows)
 	}
 	byName := map[string]*row{}
 	for i, r := range rows {
@@ -184,8 +189,10 @@ func TestConsumersMissNothing(t *testing.T) {
 	c := startCluster(t)
 	remoting := startDriver(t, deliver, "compat-java.sh", *javaVersion, c.nameServer(), "driver")
 	drivers := map[string]*driver{"": remoting}
-	for _, language := range languages {
-		drivers[language] = startDriver(t, deliver, "compat-v5.sh", strings.ToLower(language), c.proxy())
+	for _, r := range rows {
+		if drivers[r.grpc] == nil {
+			drivers[r.grpc] = startDriver(t, deliver, "compat-v5.sh", strings.ToLower(r.grpc), c.proxy())
+		}
 	}
 
 	table := make([][]string, len(rows))
