@@ -75,6 +75,7 @@ func (r *retention) run(ctx context.Context) {
 	for {
 		select {
 		case <-r.wake:
+		case <-r.space.removed:
 		case <-tick.C:
 		case <-ctx.Done():
 			return
@@ -100,11 +101,16 @@ func (r *retention) reportMissed() {
 func (r *retention) retain() error {
 	log, images := r.store.log, r.store.images
 	wanted, waived := r.asked()
+	early := r.space.earlyCut()
 	urgent := max(r.space.urgentCut(), waived)
-	if max(wanted, urgent) <= log.FirstIndex() || !r.store.installing.TryLock() {
+	if max(wanted, early, urgent) <= log.FirstIndex() || !r.store.installing.TryLock() {
 		return nil
 	}
 	defer r.store.installing.Unlock()
+	if early > wanted {
+		r.space.opts.Space.Trim(early)
+		wanted = early
+	}
 	if r.space.isNearlyFull() { // a member that catches up can start again from a later snapshot
 		r.pins.releaseMembers()
 	}

@@ -71,6 +71,7 @@ type spaceWatch struct {
 	measured func() // called after each measurement
 	logger   hclog.Logger
 	due      wait.Bell
+	removed  wait.Bell // the group has removed log
 
 	measuring wait.Lock
 	fullAt    offset.Physical // guarded by measuring: the end of the log when the disk became full
@@ -91,7 +92,7 @@ type measurement struct {
 }
 
 func newSpaceWatch(o *Options, store *storage, logger hclog.Logger) *spaceWatch {
-	w := &spaceWatch{opts: o, store: store, logger: logger, due: wait.NewBell(), measuring: wait.NewLock()}
+	w := &spaceWatch{opts: o, store: store, logger: logger, due: wait.NewBell(), removed: wait.NewBell(), measuring: wait.NewLock()}
 	w.last.Store(&measurement{})
 	return w
 }
@@ -204,6 +205,20 @@ func (w *spaceWatch) isNearlyFull() bool {
 	return m.encoded != nil && m.Free-m.Promised-note.SetAside < 2*m.Reserve
 }
 
+// earlyCut returns where the applied entries have removed the log, if the room for sends and copies might not last
+// until the Applier's next checkpoint. Otherwise it returns 0.
+func (w *spaceWatch) earlyCut() offset.Index {
+	m := w.last.Load()
+	note, _ := w.leaderNote()
+	if setAside := m.Promised + note.SetAside; m.encoded == nil || setAside == 0 || m.Free >= 2*m.Reserve+3*setAside {
+		return 0
+	}
+	if applied, _ := w.opts.Space.Retained(); applied == w.cutPoint() {
+		return applied
+	}
+	return 0
+}
+
 // missedCut returns a snapshot point at which this member, being short of space, would free more than at urgentCut if
 // it had the snapshot, or 0.
 func (w *spaceWatch) missedCut() offset.Index {
@@ -248,6 +263,7 @@ func (w *spaceWatch) learnStart(retained offset.Index, first offset.Physical) bo
 		return false
 	}
 	w.note.Retained, w.note.First = retained, first
+	w.removed.Ring()
 	return true
 }
 

@@ -18,7 +18,9 @@ const (
 	reminders = "reminders" // receives the scheduled messages
 	// reminderDelay outlasts several passes over the log.
 	reminderDelay = 5 * time.Minute
-	// pauseMax is how long sends may be refused while a fail-over or a pass over the log is under way.
+	// fullTimeMax is how long the disks may stay full after a backlog was consumed, or after a burst.
+	fullTimeMax = 10 * time.Second
+	// pauseMax is how long requests may fail for any reason, such as a fail-over.
 	pauseMax = 45 * time.Second
 	// storedOverhead is what a kept message takes besides its body, at most.
 	storedOverhead = 400
@@ -158,17 +160,19 @@ func (p *promise) commit(g *simcluster.Group) {
 	}
 }
 
-// insist fails the test unless a request succeeds within pauseMax.
+// insist fails the test unless a request succeeds within pauseMax, and is refused for at most fullTimeMax of it.
 func (p *promise) insist(g *simcluster.Group, request func() error) {
 	p.T.Helper()
-	began := time.Now()
+	const retryPause = 250 * time.Millisecond
+	began, full := time.Now(), time.Duration(0)
 	for err := request(); err != nil; err = request() {
-		if time.Since(began) > pauseMax {
+		if time.Since(began) > pauseMax || full > fullTimeMax {
 			s := g.Leader().Broker().Status().Raft
 			p.T.Fatalf("%s, with the log from %d to %d and %d bytes free: %v", g.Name, s.FirstPosition, s.NextPosition, g.Leader().Node.FreeBytes(), err)
 		}
-		if p.Pass(250 * time.Millisecond); isDiskFull(err) {
-			p.longestPause = max(p.longestPause, time.Since(began))
+		if p.Pass(retryPause); isDiskFull(err) {
+			full += retryPause
+			p.longestPause = max(p.longestPause, full)
 		}
 	}
 }

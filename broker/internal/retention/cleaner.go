@@ -27,6 +27,8 @@ import (
 const (
 	// CheckInterval is how often the Cleaner checks the limits.
 	CheckInterval = time.Second
+	// freeingPause is the time that the members get to delete an interval before the next one is copied.
+	freeingPause = 150 * time.Millisecond
 	// roundBytes is the size of removed log from which on further removals wait for the next check. With a small store.boundary_size, many intervals
 	// can be written from one check to the next.
 	roundBytes = 1 << 30
@@ -181,7 +183,11 @@ func (t *Cleaner) decide(ctx context.Context) (removed int64) {
 	if t.copied { // the room that is set aside has changed
 		t.copied, t.count.took = false, 0
 		if _, _ = t.view(); removed > 0 {
-			t.headroom.CheckDue.Ring()
+			var pause time.Duration
+			if t.front.PendingBytes*copyFactor > removed { // further copies would take the room of sends
+				pause = freeingPause
+			}
+			time.AfterFunc(pause, t.headroom.CheckDue.Ring)
 		}
 	}
 	if removed == 0 {

@@ -15,6 +15,7 @@ type disk struct {
 	needed    bool  // a commit needs this voter
 	free      int64 // once all removed log is freed, and without what other broker groups have set aside
 	reserve   int64
+	promised  int64   // what the other broker groups have set aside
 	otherLogs []int64 // of the other broker groups on the disk, largest first
 }
 
@@ -26,7 +27,8 @@ func disksOf(g diskspace.Group) (all []disk) {
 	g = g.Expecting(voterSilence)
 	needed, others := g.Split(diskspace.Outlook)
 	for i, v := range append(needed, others...) {
-		all = append(all, disk{needed: i < len(needed), free: diskspace.Outlook(v.Report) + v.Reserve, reserve: v.Reserve, otherLogs: v.OtherLogs})
+		all = append(all, disk{needed: i < len(needed), free: diskspace.Outlook(v.Report) + v.Reserve, reserve: v.Reserve,
+			promised: v.Promised, otherLogs: v.OtherLogs})
 	}
 	return all
 }
@@ -81,7 +83,11 @@ func (l Limits) shortage(v *LogView, waited time.Duration) (all, ours shortage) 
 			continue
 		}
 		all = max(all, kind)
-		for skip := waited / turnTime; skip > 0 && len(d.otherLogs) > 0 && d.otherLogs[0] > size; skip-- {
+		skip := int64(waited / turnTime)
+		if l.keepUnread { // logs that must copy a whole interval first would not make room in time
+			skip += d.promised / interval
+		}
+		for ; skip > 0 && len(d.otherLogs) > 0 && d.otherLogs[0] > size; skip-- {
 			d.otherLogs = d.otherLogs[1:]
 		}
 		left := missing()
