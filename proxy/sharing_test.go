@@ -135,9 +135,10 @@ func TestNoJobWaitsLongBesideAnIdleListener(t *testing.T) {
 	}{
 		{"a burst of short jobs", each(200 * time.Millisecond), burst(600), 1500 * time.Millisecond},
 		{"a burst of long jobs with listeners to spare", each(time.Minute), burst(40), time.Second},
-		{"instances join during a backlog", each(2 * time.Second), scaleOut, 5 * time.Second},
-		{"instances join during a backlog of long jobs", each(20 * time.Second), scaleOut, 41 * time.Second},
-		{"instances join during a backlog of uneven jobs", uneven, scaleOut, 6 * time.Second},
+		// The last jobs may wait for three others: two fill the window, and each receive may add a message to it.
+		{"instances join during a backlog", each(2 * time.Second), scaleOut, 7 * time.Second},
+		{"instances join during a backlog of long jobs", each(20 * time.Second), scaleOut, 61 * time.Second},
+		{"instances join during a backlog of uneven jobs", uneven, scaleOut, 7 * time.Second},
 		{"an instance has many listeners", each(5 * time.Second), manyListeners, 16 * time.Second},
 		{"an instance has many listeners and uneven jobs", uneven, manyListeners, 6 * time.Second},
 		{"jobs become slow", changeAt(200, 0, 5*time.Second), func(w *team) {
