@@ -18,7 +18,7 @@ TEST_BINARY=$(realpath "${TEST_BINARY:-$work/raftmq}")
 export TEST_BINARY
 git archive "$release" README.md docs examples/java test/manual | tar -x -C "$work"
 cd "$work"
-mapfile -t recorded < <(sed -n 's/^\t"\(.*\.md\)":.*/\1/p' test/manual/main.go)
+mapfile -t recorded < <(sed -n 's/^\t"\(.*\.md\)":.*/\1/p' test/manual/main.go | sort -r) # the slow page on resizes starts early
 [ $# -gt 0 ] || set -- "${recorded[@]:?the release lists no recorded page}"
 
 # check PAGE prints one line, or the whole output if the page fails.

@@ -149,10 +149,11 @@ func checks(campaign bool) []phase {
 	}, background: []stage{
 		{name: "sim", script: lessGC + pick("HISTORIES=33 CUTS=144 SUCCESSIONS=10 GRPC=2 TIER=2 RACE=1 ", "") + "scripts/sim.sh"},
 		{name: "release", script: pick("", "DESKTOP='darwin/amd64 darwin/arm64 windows/amd64' ") + "scripts/packages.sh"},
+	}}
+	// The pages run dev clusters with default timeouts, and expect that no election interferes.
+	manual := phase{lanes: 1, stages: []stage{{name: "released-manual", script: "scripts/released-manual.sh"}}, background: []stage{
 		{name: "vulnerabilities", script: lessGC + "scripts/vulncheck.sh" + pick("", " latest")},
 		{name: "sweeps", script: "scripts/sweeps.sh " + pick("12", "30")},
 	}}
-	// The pages run dev clusters with default timeouts, and expect that no election interferes.
-	manual := phase{lanes: 1, stages: []stage{{name: "released-manual", script: "scripts/released-manual.sh"}}}
 	return []phase{lint(campaign), busy, realTime, manual}
 }
