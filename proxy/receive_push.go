@@ -107,6 +107,9 @@ func (r *renewals) grant(a *pushAnswer, nextLook time.Time) (g grant, retryAt ti
 	defer r.mu.Unlock()
 	size := r.window.size(now)
 	room, idle := size-r.window.ahead(), r.window.capacity(now)-len(r.held)
+	if r.window.ahead() == 0 { // the listener that finished the latest message is idle, however many others have failed
+		idle = max(idle, 1)
+	}
 	if now.Sub(r.settled[assignment{}]) < renewEvery { // it acknowledges through other proxies too, so it holds fewer
 		idle = room
 	}
