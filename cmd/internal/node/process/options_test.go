@@ -31,7 +31,7 @@ func TestOptionsCarryEverySetting(t *testing.T) {
 	allSet(t, reflect.ValueOf(o), "Listener", "VIPListener", "AddressMoved", "Dial", "RealDir", "Raft", "WallClock", "Metrics", "RocketMQMetrics",
 		"Logger", "TopicsMax", "Host", "Memory", "RegisterSecrets")
 	allSet(t, reflect.ValueOf(o.Raft), "FS", "Dir", "RealDir", "Resolve", "Room", "Space", "Fitness", "ForgetAddresses", "Listener", "Dial",
-		"GroupTime", "Applier", "NewReplay", "Secrets", "Absent",
+		"GroupTime", "Applier", "NewReplay", "Secrets", "CertificatesVersion", "Absent",
 		"OnStream", "OnGuest", "OnNotice", "AfterRecovery", "Logger", "Flush", "Level", "GroupLevel", "WallTime", "ElectionOffset", "Founder", "LevelMax")
 	if o.Advertise != "10.0.0.11:10911" || o.Dir != "/var/lib/raftmq/n1/RaftNode00" || len(o.Raft.Peers) != 3 || o.Raft.Peers[2].Address != "10.0.0.12:40911" {
 		t.Errorf("got %+v", o)
