@@ -39,7 +39,7 @@ func TestChangesAreKept(t *testing.T) {
 		local.createUser(leader, protocol.UserInfo{Username: "root", Password: "hunter2", UserType: "Super"}, protocol.Success)
 		local.allow(leader, "root", "Nonsense", "Pub", "Allow", protocol.InvalidParameter)
 		root := g.as("root", "hunter2")
-		root.allow(leader, "root", "Topic:a\nb", "Pub", "Allow", protocol.InvalidParameter)
+		root.allow(leader, "root", "Topic:a\nb", "Pub", "Deny", protocol.InvalidParameter)
 		root.allow(leader, "root", "Topic:%LMQ%a b", "Pub", "Allow", protocol.Success)
 		root.wantCode(leader, protocol.Success, protocol.CodeUpdateAndCreateACLConfig,
 			fields("accessKey", "shop", "secretKey", "swordfish", "defaultTopicPerm", "DENY"), nil)
