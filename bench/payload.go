@@ -2,6 +2,7 @@ package bench
 
 import (
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"os"
 	"strings"
@@ -22,12 +23,9 @@ func newPayload(kind string, size int) (*payload, error) {
 	path, isFile := strings.CutPrefix(kind, "file:")
 	switch {
 	case isFile:
-		content, err := os.ReadFile(path)
+		content, err := readPayload(path)
 		if err != nil {
 			return nil, fmt.Errorf("payload: %w", err)
-		}
-		if len(content) == 0 || len(content) > payloadMax {
-			return nil, fmt.Errorf("payload: %s has %d bytes; use 1 to %d", path, len(content), payloadMax)
 		}
 		for len(p.block) < size {
 			p.block = append(p.block, content...)
@@ -49,4 +47,23 @@ func (p *payload) body(number int64) []byte {
 	room := int64(len(p.block)-p.size) + 1
 	at := number * 4099 % room // a prime: neighbours differ
 	return p.block[at : at+int64(p.size) : at+int64(p.size)]
+}
+
+// readPayload stops reading as soon as the file is too large.
+func readPayload(path string) ([]byte, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	content, err := io.ReadAll(io.LimitReader(file, payloadMax+1))
+	switch {
+	case err != nil:
+		return nil, err
+	case len(content) == 0:
+		return nil, fmt.Errorf("%s has 0 bytes; use 1 to %d", path, payloadMax)
+	case len(content) > payloadMax:
+		return nil, fmt.Errorf("%s has more than %d bytes", path, payloadMax)
+	}
+	return content, nil
 }

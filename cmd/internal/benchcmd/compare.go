@@ -2,6 +2,7 @@ package benchcmd
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"strings"
 
@@ -61,10 +62,21 @@ func parseConditions(texts []string) ([]bench.Condition, error) {
 	return out, nil
 }
 
+// reportBytesMax is larger than the limit of other files, because a report grows with every second of its run.
+const reportBytesMax = 256 << 20
+
 func readReport(file string) (*bench.Report, error) {
-	text, err := os.ReadFile(file)
+	f, err := os.Open(file)
 	if err != nil {
 		return nil, err
+	}
+	defer f.Close()
+	text, err := io.ReadAll(io.LimitReader(f, reportBytesMax+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(text) > reportBytesMax {
+		return nil, fmt.Errorf("%s: the file is larger than %s", file, config.Bytes(reportBytesMax))
 	}
 	r, err := bench.ReadReport(strings.NewReader(config.PlainText(text)))
 	if err != nil && strings.Contains(config.PlainText(text), `"raftmq_bench_versus"`) {
