@@ -27,6 +27,9 @@ type Options struct {
 
 const runEntries = 1 << 18
 
+// RunBytes is the size of the entries of a run with the default of Options.RunEntries.
+const RunBytes = runEntries * entrySize
+
 // Store is the key index of one group member.
 type Store struct {
 	opts Options

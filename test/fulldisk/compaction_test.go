@@ -31,7 +31,12 @@ func TestCompactionPassesManyIntervalsOfDistinctKeys(t *testing.T) {
 	simulate(t, oneMember, func(c *cluster) {
 		keys := c.writeTable(56, 12, 1<<30)
 		g := c.Groups[0]
-		c.sendIntervals(g, 64*mib/interval)
+		for range 64 * mib / interval {
+			c.sendIntervals(g, 1)
+			if free := c.Nodes[0].FreeBytes(); free < reserve {
+				c.T.Fatalf("compaction takes more room than was set aside: %d bytes are free", free)
+			}
+		}
 		if kept := g.State().Survivors().TopicCount(g.State().Topic(table).ID); kept != int64(keys) {
 			c.T.Errorf("%d of %d keys are left", kept, keys)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/ingest"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
+	"github.com/raftmq/raftmq/consumequeue/keyindex"
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
@@ -67,6 +68,14 @@ func (c *Compactor) PassCosts(boundaries []state.Boundary) (copyBytes, snapshotG
 		copyBytes[i], snapshotGrowth = copyBytes[i]+size, append(snapshotGrowth, keys*snapshotBytesPerKey)
 	}
 	return copyBytes[:len(snapshotGrowth)], snapshotGrowth, nil
+}
+
+// IndexGrowth returns by how much the files of the key index may grow during a pass that writes copyBytes of log. The
+// entries that are still in memory are written with those of the copies, and those of the originals are freed up to one
+// run later.
+func (c *Compactor) IndexGrowth(copyBytes int64) int64 {
+	unwritten, all := c.State.KeyIndexBytesBefore(0), c.State.KeyIndexBytesBefore(math.MaxInt64)
+	return unwritten + min(copyBytes*indexBytesPerByte, all, keyindex.RunBytes)
 }
 
 // copyBytes returns the log that copies of the messages of queue k with the given ordinals take.

@@ -22,6 +22,9 @@ type allowance struct {
 	// pass is for a pass of compaction over the log. Copies are larger than their originals, and each new key enlarges
 	// all later snapshots. So the pass loses room in intervals of distinct keys before it reaches log that it can free.
 	pass int64
+	// unwrittenIndex is the part of pass for the key index that is still in memory. compactAhead cannot lower it, and any
+	// of its copies may cause all of it to be written.
+	unwrittenIndex int64
 	// passIsFinal says that compactAhead cannot lower pass, so that log must be removed for it.
 	passIsFinal bool
 	// successor is what a follower with a fuller disk would set aside as the leader, while this one need not.
@@ -36,7 +39,7 @@ func (a *allowance) headroomBytes() int64 {
 	if a.passIsFinal {
 		return a.consuming + a.carrying + a.pass
 	}
-	return a.consuming + a.carrying
+	return a.consuming + a.carrying + a.unwrittenIndex
 }
 
 // countAllowance updates t.allowance if that is due. room is the free space above the reserve on the disk, and logs is
@@ -68,6 +71,7 @@ func (t *Cleaner) countAllowance(l Limits, v *LogView, space commitlog.Space, ro
 	}
 	a.consuming = max(min(consuming, frontBytes)-space.ReserveBytes/4/logs, 0) // diskspace.Unblocking has that quarter to itself
 	a.carrying, a.pass = carrying, max(pass-t.front.PendingBytes, 0)
+	a.unwrittenIndex = min(t.compactor.IndexGrowth(0), a.pass)
 	a.successor = 2 * successor // the copies, and as much for the allowance
 }
 
@@ -92,7 +96,9 @@ func (a *allowance) bytesForPass(node *raftlog.Node, compactor Compactor, l Limi
 	sizes := a.snapshotBytes
 	maps.DeleteFunc(sizes, func(i offset.Index, _ int64) bool { return i < v.Boundaries[0].Index })
 	snapshot, interval, begin, used := node.SnapshotBytes(), float64(l.interval(v)), v.first, int64(0)
+	var copied int64
 	for i, size := range copyBytes {
+		copied += size
 		snapshot += growth[i]
 		used += size + int64(float64(size)/interval*float64(snapshot)) + 2*growth[i] // the pages of state.db may be half empty
 		needed = max(needed, used-max(int64(begin-space.Oldest)-space.SegmentBytes, 0))
@@ -103,6 +109,9 @@ func (a *allowance) bytesForPass(node *raftlog.Node, compactor Compactor, l Limi
 			}
 			used -= sizes[removed]
 		}
+	}
+	if copied > 0 {
+		needed += compactor.IndexGrowth(copied)
 	}
 	return needed, nil
 }

@@ -19,6 +19,8 @@ type Compactor interface {
 	// PassCosts returns, for the intervals that end at the first of boundaries, the most that their copies add to the log
 	// and to each later snapshot.
 	PassCosts(boundaries []state.Boundary) (copyBytes, snapshotGrowth []int64, err error)
+	// IndexGrowth returns by how much the key index may grow on disk during a pass that writes copyBytes of log.
+	IndexGrowth(copyBytes int64) int64
 	// CompactLog copies what is needed of the log before end, the end of a snapshot point.
 	CompactLog(ctx context.Context, end offset.Physical) error
 	// CompactQueues copies what is needed of the messages of each queue below an ordinal. It ignores queues that are not
