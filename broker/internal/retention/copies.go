@@ -10,8 +10,8 @@ import (
 // Pending, compacted and unread messages are copied to the end of the log before their interval is removed. This file
 // counts those copies and decides whether to make them, in the same way for all kinds.
 
-// copyFactor is the least ratio of the log that is freed to the copies that free it, unless the disk leaves no choice.
-// So copying at most doubles what is written.
+// copyFactor is the least ratio of the log that is freed to the copies that free it, so that copying at most doubles
+// what is written. See copyingPays for the exceptions.
 const copyFactor = 2
 
 // bytesToCopy returns the disk space that copies take before the log up to end can be removed. Pending messages count
@@ -54,9 +54,10 @@ func (t *Cleaner) worthCopying(l Limits, v *LogView) bool {
 }
 
 // copyingPays reports whether the oldest interval, which is to be removed for the size of the log or for disk space,
-// should be emptied. That must free half of the interval, or a pass must free half of the log. If sends or unread
-// messages are at stake, an eighth of the log is enough. A pass frees all of that, so without new messages the copying
-// ends. A negative answer stands until next, which limits the cost of counting.
+// should be emptied. That must free half of the interval, or a pass must free half of the log. A quarter of the log
+// is enough if scheduled messages keep it above its size limit, and an eighth if sends or unread messages are at stake.
+// A pass frees all of that, so without new messages the copying ends. A negative answer stands until next, which limits
+// the cost of counting.
 func (t *Cleaner) copyingPays(l Limits, v *LogView, next *time.Time) bool {
 	began := time.Now()
 	end, _ := v.OldestInterval()
@@ -70,6 +71,8 @@ func (t *Cleaner) copyingPays(l Limits, v *LogView, next *time.Time) bool {
 	most := int64(v.next-v.first) / copyFactor
 	if deletesUnread := v.diskShort && !l.keepUnread; deletesUnread || v.isNearlyFull() {
 		most = int64(v.next-v.first) / 8 * 7
+	} else if isHeld := v.waiting > 0 && v.waiting < end.End; isHeld && !l.keepUnread {
+		most = int64(v.next-v.first) / 4 * 3
 	}
 	if ok {
 		size, ok, err = t.keptBytes(l, v, end.End)
