@@ -176,7 +176,7 @@ func seenOf(messages []*message.Message) (all []history.Seen) {
 func (l *Load) commit(ctx context.Context, queue int32) {
 	tick := time.NewTicker(commitEach)
 	defer tick.Stop()
-	for {
+	for committed := false; ; {
 		select {
 		case <-ctx.Done():
 			return
@@ -184,6 +184,10 @@ func (l *Load) commit(ctx context.Context, queue int32) {
 		}
 		commit := &history.Ask{Span: l.History.Begin(), Kind: history.Commit, Group: loadGroup, Queue: queue, Offset: l.tails[queue].Load()}
 		l.History.Ask(commit, l.client.CommitOffset(ctx, loadGroup, l.queue(queue), offset.Queue(commit.Offset)))
+		// Until a commit has succeeded, the answer may be the initial offset that the broker gives a new consumer group.
+		if committed = committed || commit.Outcome == history.OK; !committed {
+			continue
+		}
 		query := &history.Ask{Span: l.History.Begin(), Kind: history.Query, Group: loadGroup, Queue: queue, Offset: -1}
 		at, found, err := l.client.CommittedOffset(ctx, loadGroup, l.queue(queue))
 		if found {
