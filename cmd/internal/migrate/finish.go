@@ -48,6 +48,13 @@ func (m *Mirror) Finish(ctx context.Context) (*Report, error) {
 	if slices.ContainsFunc(r.queues, func(q measured) bool { return !q.exists }) {
 		return nil, command.Unhealthyf("the new cluster lacks queues of the old one; run raftmq migrate without --finish first")
 	}
+	m.opts.Once = true // the consumers may have read on since a mirror last copied their offsets
+	if r, err = m.Run(ctx); err != nil || r.Finished {
+		return r, err
+	}
+	if !r.complete || r.Left+r.Delayed > 0 {
+		return nil, command.Unhealthyf("the old cluster is still needed: %s", r.line())
+	}
 	if err := m.from.Admin().CreateGroup(ctx, "", protocol.DefaultSubscriptionGroupConfig(finishedGroup)); err != nil {
 		return nil, fmt.Errorf("the old cluster: %w", err)
 	}

@@ -38,7 +38,7 @@ func TestFromTheDryRunToTheFinish(t *testing.T) {
 		t.Fatal(err)
 	}
 	old.create("T", "g")
-	old.send("T", "a", "b")
+	old.send("T", "a", "b", "c")
 	old.reads("g", "T", 1)
 	fresh := func() *Mirror {
 		m := NewMirror(old.Client, new.Client, Options{})
@@ -58,6 +58,7 @@ func TestFromTheDryRunToTheFinish(t *testing.T) {
 		t.Fatalf("before the copy: %v", err)
 	}
 	once(t, old.Client, new.Client)
+	old.reads("g", "T", 2) // after the copy has ended
 	for range 2 {
 		if r, err := fresh().Finish(t.Context()); err != nil || !r.Finished {
 			t.Fatalf("after the copy: %+v, %v", r, err)
@@ -66,7 +67,7 @@ func TestFromTheDryRunToTheFinish(t *testing.T) {
 	if _, err := fresh().Run(t.Context()); !errors.Is(err, ErrFinished) {
 		t.Errorf("a later run: %v", err)
 	}
-	new.has("g", "T", "b")
+	new.has("g", "T", "c")
 	brokers, err := read(t.Context(), new.Client, false)
 	if err != nil {
 		t.Fatal(err)
