@@ -67,7 +67,8 @@ header with the column body; a column properties.NAME is a property, and unknown
 Messages are sent in batches, to several queues at once. Those with the same keys share a queue, and each queue gets
 its messages in the order of the input. The printed lines always stand for the first messages of the input, so a
 script can count them and resume after a failure or Ctrl-C. The command stops at a message that is refused. If a broker
-group fails instead, others may have stored later messages, which the error lists.
+group fails instead, others may have stored later messages, which the error lists. Blank lines are not
+messages, so leave them out when you count.
 
 The messages of a --message-group go to the queue that gRPC producers use for it. In an ordered or compacted
 topic, --key chooses that queue too. If the topic's producers have a selector of their own, use --queue.`,
