@@ -26,8 +26,8 @@ func CheckOwner(cmd *cobra.Command, dir string) error {
 	return Usagef("%s belongs to %s, who could not start the node if root changed it; nothing was changed\nrun the command as that user: sudo -u %s %s …", dir, name, name, cmd.CommandPath())
 }
 
-// BelongsToRoot reports whether root owns a file.
-func BelongsToRoot(info os.FileInfo) bool {
-	uid, known := ownerOf(info)
-	return known && uid == 0
+// IsOwnedBy reports whether the user with that id owns a file.
+func IsOwnedBy(info os.FileInfo, uid int) bool {
+	owner, known := ownerOf(info)
+	return known && int(owner) == uid
 }

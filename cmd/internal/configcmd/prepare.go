@@ -30,11 +30,11 @@ func newConfigPrepare(env command.Environment) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "prepare DIRECTORY USER",
 		Short: "Give the user of a service its secrets and its data directory",
-		Long: `The systemd units run this as root before a start or a reload. It makes USER the owner of the cluster file in
-DIRECTORY, and of the secrets and keys there that the file names, if they are private. No permissions change.
+		Long: `The systemd units run this as root before a start or a reload. It makes USER the owner of the private secrets and keys
+in DIRECTORY that the cluster file there names. If the cluster file or DIRECTORY is private, USER's group may then read it.
 
 With --with-data it also creates data_dir for USER, or hands it over if it is empty. It refuses that while a volume
-for it is in /etc/fstab but is not mounted.`,
+for it is in /etc/fstab but is not mounted, or if anyone but root can change the settings in DIRECTORY.`,
 		Example: "  raftmq config prepare /etc/raftmq raftmq --with-data",
 		Args:    command.Usage(cobra.ExactArgs(2)),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -52,7 +52,7 @@ for it is in /etc/fstab but is not mounted.`,
 				return err
 			}
 			if err = h.giveFiles(file, &c.Config); data {
-				err = errors.Join(err, h.giveDataDir(c.DataDir))
+				err = errors.Join(err, h.giveDataDir(c.DataDir, file))
 			}
 			if err != nil {
 				return err
@@ -82,8 +82,16 @@ func (h *handover) giveFiles(file string, c *config.Config) error {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(names)) {
-		if info, missing := dir.Stat(name); missing == nil && isPrivate(info) {
-			h.Paths, err = append(h.Paths, filepath.Join(dir.Name(), name)), errors.Join(err, dir.Chown(name, h.uid, -1))
+		info, missing := dir.Stat(name)
+		if missing != nil || !isPrivate(info) || command.IsOwnedBy(info, h.uid) {
+			continue
+		}
+		h.Paths = append(h.Paths, filepath.Join(dir.Name(), name))
+		if name == "." || name == filepath.Base(file) { // root acts on the settings, so the user may only read them
+			mode := info.Mode()&^0o070 | (info.Mode()&0o500)>>3
+			err = errors.Join(err, dir.Chmod(name, mode), dir.Chown(name, -1, h.gid))
+		} else {
+			err = errors.Join(err, dir.Chown(name, h.uid, -1))
 		}
 	}
 	return err
@@ -95,13 +103,21 @@ func isPrivate(info fs.FileInfo) bool {
 	return info.Mode()&0o004 == 0 && !isShared
 }
 
-// giveDataDir leaves a directory alone that has any content, which may be another program's. Nor does it follow a link
-// in its place, which the user could have made.
-func (h *handover) giveDataDir(dir string) error {
+// giveDataDir leaves a directory alone that has any content, which may be another program's. It does the same below a
+// directory of the user, who needs no help there and could have put a link into the path.
+func (h *handover) giveDataDir(dir, clusterFile string) error {
 	dir = filepath.Clean(dir)
 	entries, _ := os.ReadDir(dir) // MkdirAll says what is wrong with it
 	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != "lost+found" }) {
 		return nil
+	}
+	for part := dir; part != filepath.Dir(part); part = filepath.Dir(part) {
+		if info, err := os.Stat(part); err == nil && command.IsOwnedBy(info, h.uid) {
+			return nil
+		}
+	}
+	if name := changeableSettings(clusterFile); name != "" {
+		return fmt.Errorf("data_dir %s was not created, because others than root can change %s", dir, name)
 	}
 	wanted, _ := os.ReadFile("/etc/fstab") // without it, no volume is expected
 	mounted, _ := os.ReadFile("/proc/self/mounts")
@@ -113,6 +129,23 @@ func (h *handover) giveDataDir(dir string) error {
 	}
 	h.Paths = append(h.Paths, dir)
 	return os.Lchown(dir, h.uid, h.gid)
+}
+
+// changeableSettings returns a path through which someone other than root could choose data_dir, and so obtain any new
+// directory of the system, or "".
+func changeableSettings(clusterFile string) string {
+	dir := filepath.Dir(clusterFile)
+	for _, name := range []string{dir, clusterFile, filepath.Join(dir, "node.env"), filepath.Join(dir, "variables.env")} {
+		info, err := os.Stat(name)
+		if err != nil {
+			continue
+		}
+		groupMayWrite := info.Mode()&0o020 != 0 && !command.BelongsToRoot(info)
+		if !command.IsOwnedBy(info, 0) || groupMayWrite || info.Mode()&0o002 != 0 {
+			return name
+		}
+	}
+	return ""
 }
 
 // volumeOf returns the innermost mount point around dir in a table like fstab(5), or "" for the root.
