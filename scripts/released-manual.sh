@@ -18,6 +18,10 @@ TEST_BINARY=$(realpath "${TEST_BINARY:-$work/raftmq}")
 export TEST_BINARY
 git archive "$release" README.md docs examples/java test/manual | tar -x -C "$work"
 cd "$work"
+
+# Wrong results of that release which have been corrected since. CHANGELOG.md has a line for each.
+sed -i 's#^The console is at http:#The console is at https:#' docs/login.md
+
 mapfile -t recorded < <(sed -n 's/^\t"\(.*\.md\)":.*/\1/p' test/manual/main.go | sort -r) # the slow page on resizes starts early
 [ $# -gt 0 ] || set -- "${recorded[@]:?the release lists no recorded page}"
 
