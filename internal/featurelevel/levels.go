@@ -13,4 +13,6 @@ const (
 	Safeguards = 13
 	// Hardening is the level of release 0.9.
 	Hardening = 14
+	// Progress is the level of release 0.10.
+	Progress = 15
 )
