@@ -10,6 +10,7 @@ import (
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 	"github.com/raftmq/raftmq/raftlog/diskspace"
+	"github.com/raftmq/raftmq/remoting/message"
 )
 
 // Unread messages that are carried forward, so that their part of the log can be removed. They are copied and read as
@@ -22,6 +23,9 @@ import (
 // Such a queue has no holes. When a retain removes a message that has no later copy, the queue begins behind that
 // message, whatever copies of earlier ones are left. So Apply refuses no retain for these copies: as with any unread
 // message, the leader decides, by [State.LocalPosition].
+//
+// From LevelProgress on, delay-level and half messages are carried too. Only open transactions are, so the queue of half
+// messages does have holes, and a retain takes no other copies from it than those that it removes.
 
 const (
 	kindCarryMessage Kind  = 95
@@ -82,7 +86,11 @@ func (m *machine) applyCarryMessage(_ entry, payload []byte, r *raftlog.Result) 
 		return
 	}
 	exists := ok && m.ids.get(c.Queue.Topic) != nil && c.Ordinal >= 0 && c.Ordinal < m.queues.Next(c.Queue)
-	if r.Code = resultOf(ok, exists); r.Code == OK {
+	switch r.Code = resultOf(ok, exists); {
+	case r.Code != OK:
+	case m.ids.get(c.Queue.Topic).Name == message.HalfTopic && m.meta.featureLevel >= LevelProgress:
+		r.Code = resultOf(true, carriedOf(m).Add(c.Queue, c.survivor(r.Position, payload)))
+	default:
 		carriedOf(m).Extend(c.Queue, c.survivor(r.Position, payload))
 	}
 }
@@ -96,6 +104,12 @@ func (s *State) withCarried(k consumequeue.Key, dense offset.Queue) offset.Queue
 	return dense
 }
 
+// carriesWithHoles reports whether queue k has copies of half messages.
+func (s *State) carriesWithHoles(k consumequeue.Key) bool {
+	_, horizon, _ := s.Carried().Bounds(k)
+	return horizon == compacted.NoHorizon
+}
+
 // MayLackCarried reports whether this member's log begins later than its state says. It is then catching up, and has
 // yet to get the copies of unread messages that were carried forward from the log before.
 func (s *State) MayLackCarried() bool {
@@ -106,12 +120,13 @@ func (s *State) MayLackCarried() bool {
 // time cutoff or before are old.
 func (s *State) FirstYoungCarried(k consumequeue.Key, cutoff int64) (first offset.Queue, found bool, err error) {
 	table := s.Carried()
-	first, horizon, ok := table.Bounds(k)
+	first, _, ok := table.Bounds(k)
+	last, _ := table.Previous(k, compacted.NoHorizon)
 	if !ok {
 		return 0, false, nil
 	}
 	first = max(first, s.FirstOrdinal(k))
-	old := sort.Search(int(horizon-first), func(i int) bool {
+	old := sort.Search(int(last.Ordinal+1-first), func(i int) bool {
 		survivor, ok := table.Next(k, first+offset.Queue(i))
 		if !ok || err != nil {
 			return true

@@ -285,7 +285,7 @@ func (s *State) survivorUnits(dst []consumequeue.Unit, k consumequeue.Key, from 
 			return dst, err
 		}
 		if survivor.Ordinal > from {
-			return dst, &GivenUpError{Next: survivor.Ordinal + shift, Compacted: isCompacted}
+			return dst, &GivenUpError{Next: survivor.Ordinal + shift, Compacted: isCompacted || s.carriesWithHoles(k)}
 		}
 		dst = append(dst, survivor.Unit())
 	}

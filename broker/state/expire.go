@@ -268,7 +268,14 @@ func (rd MessageReader) FirstAfterInterval(k consumequeue.Key, iv *ArchivedInter
 }
 
 // PendingGroupTime is [State.GroupTimeAt] for a delayed, scheduled or half message, which may be only in the archive.
+// p is the position in its unit. For a copy that was carried forward, the result is that of the original.
 func (rd MessageReader) PendingGroupTime(p offset.Physical) (int64, error) {
+	if rd.state.ready.Load() && rd.state.Carried().InUse() {
+		if sub, err := rd.state.host.Log().ReadSubRecord(p, 0); err == nil && Kind(sub.Kind) == kindCarryMessage {
+			c, _, _ := decodeCopySurvivor(sub.Payload) // Apply has decoded it
+			return c.AgesSince, nil
+		}
+	}
 	local, err := rd.state.GroupTimeAt(p)
 	if err == nil {
 		return local, nil

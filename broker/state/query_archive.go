@@ -49,7 +49,7 @@ func (s *State) Await(ctx context.Context, try func() error) error {
 // consumequeue.ErrOutOfRange and commitlog.ErrNotFound.
 type GivenUpError struct {
 	Next      offset.Queue // where reading goes on
-	Compacted bool         // later messages with the same keys have replaced them, so nothing is lost
+	Compacted bool         // later messages with the same keys have replaced them, or their transactions have ended, so nothing is lost
 }
 
 func (e *GivenUpError) Error() string {
@@ -140,7 +140,11 @@ func (s *State) LocalRange(k consumequeue.Key) offset.Range {
 		return offset.Range{}
 	}
 	local, shift := s.store.Range(k), s.Origin(k)
-	return offset.Range{Min: s.withCarried(k, max(local.Min, s.firstReadable(k, local))) + shift, Max: local.Max + shift}
+	first := s.firstReadable(k, local)
+	if first < local.Min && s.carriesWithHoles(k) { // archived messages lie between the copies and the originals
+		return local
+	}
+	return offset.Range{Min: s.withCarried(k, max(local.Min, first)) + shift, Max: local.Max + shift}
 }
 
 // LocalPosition returns where the part of this member's log begins that queue k needs from a queue offset on. A message
@@ -153,7 +157,7 @@ func (s *State) LocalPosition(k consumequeue.Key, from offset.Queue) (at offset.
 	ordinal := from - s.Origin(k)
 	at, horizon, isCarried := s.Carried().OldestFrom(k, ordinal)
 	if isCarried {
-		ordinal = horizon
+		ordinal = min(horizon, s.store.Range(k).Max)
 	}
 	units, err := s.store.Read(nil, k, ordinal, 1)
 	if len(units) == 0 {

@@ -17,7 +17,7 @@ const longInterval = 4 * mib
 // The size limit gives unread messages up, so they are no reason to leave the others uncopied.
 func TestSizeLimitAppliesToABacklogAmongKeptMessages(t *testing.T) {
 	for _, kind := range keptKinds {
-		if kind.properties == nil { // kept only for being unread
+		if kind.name != "compacted" && kind.name != "scheduled" { // the others are copied only for disk space
 			continue
 		}
 		t.Run(kind.name, func(t *testing.T) {

@@ -18,6 +18,7 @@ const (
 	reminders = "reminders" // receives the scheduled messages
 	// reminderDelay outlasts several passes over the log.
 	reminderDelay = 5 * time.Minute
+	reminderLevel = 9 // has that delay
 	// fullTimeMax is how long the disks may stay full after a backlog was consumed, or after a burst.
 	fullTimeMax = 10 * time.Second
 	// pauseMax is how long requests may fail for any reason, such as a fail-over.
@@ -44,14 +45,31 @@ var keptKinds = []keptKind{
 	{name: "scheduled", sentTo: reminders, readFrom: reminders, properties: func(int) string {
 		return message.SetProperty("", "TIMER_DELAY_MS", fmt.Sprint(reminderDelay.Milliseconds()))
 	}},
+	{name: "delay level", sentTo: reminders, readFrom: reminders, properties: func(int) string {
+		return message.SetProperty("", "DELAY", fmt.Sprint(reminderLevel))
+	}},
+	{name: "open transactions", sentTo: quiet, readFrom: quiet, properties: func(int) string { return halfProperties }},
 }
 
-// promise is a history in which the messages that must be kept take up to a third of the disks.
+var halfProperties = message.SetProperty(message.SetProperty("", message.PropertyTransaction, "true"), message.PropertyProducerGroup, "shop")
+
+// end commits or rolls back a transaction, naming it as a stock client does.
+func (c *cluster) end(g *simcluster.Group, half client.SendResult, outcome int32) error {
+	_, position, err := message.ParseOffsetID(half.OffsetID)
+	c.Must(err)
+	h := protocol.EndTransactionHeader{ProducerGroup: "shop", HalfOffset: int64(half.QueueOffset), Position: int64(position), Outcome: outcome, MsgID: half.UniqueID}
+	_, err = c.Client.Invoke(c.Ctx, g.Leader().Address, protocol.CodeEndTransaction, &h, nil)
+	return err
+}
+
+// promise is a history in which the messages that must be kept take up to a third of the smallest disk.
 type promise struct {
 	*cluster
 	rng     *rand.Rand
 	kept    map[client.Queue][]int // the numbers of the acknowledged messages
 	numbers int
+	kinds   int // the index of the next in keptKinds
+	commits []func()
 	down    *simcluster.Node
 
 	longestPause time.Duration
@@ -65,10 +83,12 @@ func TestSendsGoOnWhileKeptMessagesTakeAThirdOfTheDisk(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 3))
 			groups, nodes := 1+rng.IntN(4), 1+2*int(seed%2)
 			diskMiB := int64(groups)*6 + 4 + rng.Int64N(12)
-			t.Logf("%d broker groups on %d disks of %d MiB", groups, nodes, diskMiB)
+			sizes := []int64{diskMiB, diskMiB + rng.Int64N(4), diskMiB * (1 + rng.Int64N(3))}[:nodes]
+			rng.Shuffle(nodes, func(i, j int) { sizes[i], sizes[j] = sizes[j], sizes[i] })
+			t.Logf("%d broker groups on disks of %v MiB", groups, sizes)
 			simulate(t, simcluster.Options{Layout: simcluster.Shared(groups, nodes), Seed: seed}, func(c *cluster) {
-				c.start([]int64{diskMiB, diskMiB, diskMiB}[:nodes]...)
-				p := &promise{cluster: c, rng: rng, kept: map[client.Queue][]int{}}
+				c.start(sizes...)
+				p := &promise{cluster: c, rng: rng, kinds: int(seed), kept: map[client.Queue][]int{}}
 				p.run(int(diskMiB*mib - reserve))
 			})
 		})
@@ -106,6 +126,9 @@ func (p *promise) run(capacity int) {
 
 	p.Groups[0].Boot()
 	p.awaitRecovery()
+	for _, commit := range p.commits {
+		commit()
+	}
 	for q := range p.kept {
 		if q.Topic == reminders {
 			p.Pass(max(time.Until(allDue), 0))
@@ -117,11 +140,12 @@ func (p *promise) run(capacity int) {
 
 // keep sends size bytes of one kind, to one broker group or to all, in a burst or mixed with other traffic.
 func (p *promise) keep(size int) {
-	kind, groups := keptKinds[p.rng.IntN(len(keptKinds))], p.Groups
+	kind, groups := keptKinds[p.kinds%len(keptKinds)], p.Groups
+	p.kinds += p.rng.IntN(len(keptKinds))
 	if p.rng.IntN(2) == 0 {
 		groups = groups[p.rng.IntN(len(groups)):][:1]
 	}
-	body, dilution := make([]byte, 2<<10<<p.rng.IntN(5)), []int{0, 0, 1, 4}[p.rng.IntN(4)]
+	body, dilution := make([]byte, []int{64, 2 << 10, 8 << 10, 16 << 10, 32 << 10}[p.rng.IntN(5)]), []int{0, 0, 1, 4}[p.rng.IntN(4)]
 	p.T.Logf("%s: %d KiB in bodies of %d bytes to %d broker groups, among %d times as much traffic", kind.name, size>>10, len(body), len(groups), dilution)
 	other := 0
 	for i := range size / (len(body) + storedOverhead) {
@@ -133,7 +157,13 @@ func (p *promise) keep(size int) {
 			h.Properties = kind.properties(p.numbers)
 		}
 		p.insist(g, func() error {
-			_, err := p.Client.Invoke(p.Ctx, g.Leader().Address, protocol.CodeSendMessage, &h, body)
+			resp, err := p.Client.Invoke(p.Ctx, g.Leader().Address, protocol.CodeSendMessage, &h, body)
+			if err == nil && h.Properties == halfProperties {
+				var sent protocol.SendMessageResponseHeader
+				p.Must(sent.Decode(resp.Ext))
+				half := client.SendResult{OffsetID: sent.MsgID, QueueOffset: offset.Queue(sent.QueueOffset)}
+				p.commits = append(p.commits, func() { p.insist(g, func() error { return p.end(g, half, message.FlagCommit) }) })
+			}
 			return err
 		})
 		q := client.Queue{Topic: kind.readFrom, Broker: g.Name}
@@ -185,13 +215,26 @@ func (p *promise) rewind() {
 	}
 }
 
-// maybeCrash may crash the node of a leader. One of three nodes stays down until the next crash.
+// maybeCrash may crash the node of a leader. One of three nodes stays down until the next crash, and may return
+// with an empty disk.
 func (p *promise) maybeCrash() {
 	if p.rng.IntN(2) == 0 {
 		return
 	}
 	if p.down != nil {
+		isWiped := p.rng.IntN(2) == 0
+		if isWiped {
+			p.T.Logf("%s is wiped", p.down.Name)
+			p.down.Wipe()
+		}
 		p.down.Boot()
+		for _, g := range p.Groups {
+			for _, m := range g.Members {
+				if isWiped && m.Node == p.down {
+					m.Rejoin()
+				}
+			}
+		}
 		p.Pass(20 * time.Second)
 	}
 	n := p.Groups[p.rng.IntN(len(p.Groups))].Leader().Node
@@ -203,20 +246,31 @@ func (p *promise) maybeCrash() {
 	}
 }
 
-// checkKept returns an error unless the leader has all acknowledged messages of a queue.
-func (p *promise) checkKept(q client.Queue) error {
-	puller, found := p.Client.NewPullConsumer(message.ToolsConsumerGroup), map[int]bool{}
+// pullAll returns all that the leader has of a queue.
+func (c *cluster) pullAll(q client.Queue) (all []*message.Message, err error) {
+	puller := c.Client.NewPullConsumer(message.ToolsConsumerGroup)
 	for next, more := offset.Queue(0), true; more; {
 		request := client.NewPullRequest(q, next)
 		request.LeaderOnly = true
-		result, err := puller.Pull(p.Ctx, request)
+		result, err := puller.Pull(c.Ctx, request)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		for _, m := range result.Messages {
-			found[int(binary.BigEndian.Uint32(m.Body))] = true
-		}
+		all = append(all, result.Messages...)
 		next, more = result.Next, result.Next > next && result.Next < result.Bounds.Max
+	}
+	return all, nil
+}
+
+// checkKept returns an error unless the leader has all acknowledged messages of a queue.
+func (p *promise) checkKept(q client.Queue) error {
+	all, err := p.pullAll(q)
+	if err != nil {
+		return err
+	}
+	found := map[int]bool{}
+	for _, m := range all {
+		found[int(binary.BigEndian.Uint32(m.Body))] = true
 	}
 	for _, number := range p.kept[q] {
 		if !found[number] {

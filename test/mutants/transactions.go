@@ -34,7 +34,7 @@ var transactionMutants = []mutant{
 	},
 	{
 		name: "open-removed", what: "retention removes messages of open transactions",
-		file: "broker/internal/ingest/pending.go", is: "\treturn units[0].Position, nil\n", becomes: "\treturn 0, nil\n",
+		file: "broker/state/pending.go", is: "oldest = u.Position; return false", becomes: "return false",
 		pkg: "broker", test: "TestTheLogIsKeptForOpenTransactions",
 	},
 }

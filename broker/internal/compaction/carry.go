@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/internal/ingest"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/tier"
@@ -61,10 +62,15 @@ func (c *Compactor) uncarried(k consumequeue.Key, first offset.Queue, end offset
 	return offset.Range{Min: first, Max: max(first, present.Max)}, err
 }
 
-// Carry copies to the end of the log what the log before end has of each queue from an ordinal on. After an error, the
-// next call continues where this one stopped, also on another leader.
-func (c *Compactor) Carry(ctx context.Context, from map[consumequeue.Key]offset.Queue, end offset.Physical) error {
+// Carry copies to the end of the log what the log before end has of each queue from an ordinal on, and of the pending
+// messages. After an error, the next call continues where this one stopped, also on another leader.
+func (c *Compactor) Carry(ctx context.Context, from map[consumequeue.Key]offset.Queue, pending []state.PendingQueue, end offset.Physical) error {
 	b := &batch{ctx: ctx, writer: c.Writer}
+	for _, q := range pending {
+		if err := c.carryPending(b, q, end); err != nil {
+			return c.explain(q.Key, err)
+		}
+	}
 	for k, first := range from {
 		if err := c.carryQueue(b, k, first, end); err != nil {
 			return c.explain(k, err)
@@ -74,30 +80,58 @@ func (c *Compactor) Carry(ctx context.Context, from map[consumequeue.Key]offset.
 }
 
 func (c *Compactor) carryQueue(b *batch, k consumequeue.Key, first offset.Queue, end offset.Physical) error {
-	carry := func(copied state.SurvivorCopy, from offset.Physical) error {
-		return b.add(ingest.Record{Command: state.AppendCarryMessage(nil, copied), Msg: message.Message{PhysicalOffset: from}})
-	}
 	originals, err := c.uncarried(k, first, end)
+	for s := range c.State.Carried().Before(k, end) {
+		if err == nil && s.Ordinal >= first {
+			err = c.carryAgain(b, k, s)
+		}
+	}
 	if err != nil {
 		return err
 	}
-	for s := range c.State.Carried().Before(k, end) {
-		if s.Ordinal < first {
-			continue
+	return c.carryOriginals(b, k, originals)
+}
+
+func (c *Compactor) carryPending(b *batch, q state.PendingQueue, end offset.Physical) error {
+	var runs []offset.Range
+	err := q.Originals(end, func(at offset.Queue, _ consumequeue.Unit) bool {
+		if len(runs) == 0 || runs[len(runs)-1].Max != at {
+			runs = append(runs, offset.Range{Min: at})
 		}
-		moved, err := c.State.ReadSurvivor(k, s)
-		if err != nil {
-			return err
-		}
-		moved.Horizon = -1
-		if err := carry(moved, s.Position); err != nil {
-			return err
-		}
+		runs[len(runs)-1].Max = at + 1
+		return true
+	})
+	if err != nil {
+		return err
 	}
-	readErr := c.State.ExportMessages(k, originals, true, func(m tier.Message) bool {
-		err = carry(state.SurvivorCopy{Queue: k, Ordinal: m.Ordinal, Original: m.Unit.Position, AgesSince: m.GroupTime,
+	q.Copies(end, func(s compacted.Survivor) bool {
+		err = c.carryAgain(b, q.Key, s)
+		return err == nil
+	})
+	for i := 0; i < len(runs) && err == nil; i++ {
+		err = c.carryOriginals(b, q.Key, runs[i])
+	}
+	return err
+}
+
+func (c *Compactor) carryAgain(b *batch, k consumequeue.Key, s compacted.Survivor) error {
+	moved, err := c.State.ReadSurvivor(k, s)
+	if err != nil {
+		return err
+	}
+	moved.Horizon = -1
+	return b.carry(moved, s.Position)
+}
+
+func (c *Compactor) carryOriginals(b *batch, k consumequeue.Key, ordinals offset.Range) (err error) {
+	readErr := c.State.ExportMessages(k, ordinals, true, func(m tier.Message) bool {
+		err = b.carry(state.SurvivorCopy{Queue: k, Ordinal: m.Ordinal, Original: m.Unit.Position, AgesSince: m.GroupTime,
 			TagsCode: m.Unit.TagsCode, StoreTime: m.StoreTime, IndexHashes: m.KeyHashes, Stored: m.Stored}, m.Unit.Position)
 		return err == nil
 	})
 	return cmp.Or(readErr, err)
+}
+
+func (b *batch) carry(c state.SurvivorCopy, from offset.Physical) error {
+	return b.add(ingest.Record{Command: state.AppendCarryMessage(nil, c), Msg: message.Message{PhysicalOffset: from}})
 }

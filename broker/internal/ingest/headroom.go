@@ -20,7 +20,7 @@ import (
 //  1. New messages are refused while free space is less than the reserve plus the size of the pending messages in the
 //     front. Between two checks of the disk, they take no more than was spare at the first.
 //  2. A message behind the front is copied only if that leaves room for copies of all pending messages in the front.
-//  3. Retention moves scheduled messages out of the front while a copy is being refused.
+//  3. Retention moves scheduled messages, and blocked delay levels, out of the front while a copy is being refused.
 //
 // So the front can be emptied, its segment is removed, and the next part of the log becomes the front. That front needs
 // no more room than was freed (see frontEnd in package retention). If something else fills the disk, copies stop short
@@ -62,7 +62,7 @@ type DiskCheck struct {
 	// IntervalBytes is the size at which an interval of the log ends.
 	IntervalBytes int64
 	// PromisedBytes is the space that the other broker groups on the disk have set aside for the fronts of their logs,
-	// plus the space that the consumers of this log's front need.
+	// plus the space that the consumers of this log's front need, and that by which carried messages grow.
 	PromisedBytes int64
 }
 

@@ -189,13 +189,16 @@ func (p *Pending) ForEach(k consumequeue.Key, from, end offset.Queue, visit func
 // ended. If End returns an error, done is not called.
 func (p *Pending) End(all []Replacement, done raftlog.Completion) error {
 	records := make([]Record, len(all))
+	k, _ := p.Queue()
 	for i := range all {
 		s := &all[i]
 		var target consumequeue.Key
 		if s.Topic != nil {
 			target = consumequeue.Key{Topic: s.Topic.ID, Queue: s.Msg.QueueID}
 		}
-		records[i] = s.Record
+		if records[i] = s.Record; s.Msg.PhysicalOffset > 0 {
+			records[i].Msg.PhysicalOffset = p.State.PendingPosition(k, s.Offset, s.Msg.PhysicalOffset)
+		}
 		records[i].Command = state.AppendEndWaits(nil, p.Kind, s.Offset, s.Offset+1, target)
 	}
 	return p.Writer.PutCopies(records, done)
@@ -285,43 +288,9 @@ func (p *Pending) endLost(ctx context.Context, from, end offset.Queue, why strin
 	}
 }
 
-// Oldest returns the position of the oldest pending message, or 0 if there is none.
-func (p *Pending) Oldest() (offset.Physical, error) {
-	k, ok := p.Queue()
-	if !ok {
-		return 0, nil
-	}
-	bounds := p.State.Range(k)
-	open := p.State.OpenWaits(nil, p.Kind, bounds.Min, bounds.Max, 1)
-	if len(open) == 0 {
-		return 0, nil
-	}
-	units, err := p.State.Units(nil, k, open[0], 1)
-	if err != nil || len(units) == 0 {
-		return 0, err
-	}
-	return units[0].Position, nil
-}
-
 // ReleaseBytesMax is the size at which an entry of released messages is closed. An entry always takes at least one
 // message, whatever its size.
 const ReleaseBytesMax = 512 << 10
-
-// BytesBefore returns the disk space that copies of the pending messages before the position end take.
-func (p *Pending) BytesBefore(end offset.Physical) (total int64, err error) {
-	k, ok := p.Queue()
-	if !ok {
-		return 0, nil
-	}
-	bounds := p.State.LocalRange(k)
-	_, err = p.ForEach(k, bounds.Min, bounds.Max, func(_ offset.Queue, u consumequeue.Unit) bool {
-		if u.Position < end {
-			total += int64(u.Size) + MessageOverhead
-		}
-		return u.Position < end
-	})
-	return total, err
-}
 
 // EndResponder is the completion of [Pending.End] that answers a request to end a transaction. Ending a transaction
 // that has already ended succeeds too, because stock clients repeat the outcome when they get a check.

@@ -27,12 +27,13 @@ func (p *Pending) Blocking(ctx context.Context) Pending {
 }
 
 // FirstInLog returns the queue offset from which the messages of k, whose range is bounds, are in the log. Those before
-// it are only in the archive.
+// it are only in the archive, or were carried forward before it began.
 func (p *Pending) FirstInLog(k consumequeue.Key, bounds offset.Range) offset.Queue {
-	if !p.State.IsOnlyArchived(k, bounds.Min) {
+	from := min(max(bounds.Min, p.State.DenseFrom(k)), bounds.Max)
+	if !p.State.IsOnlyArchived(k, from) {
 		return bounds.Min
 	}
-	return bounds.Min + offset.Queue(sort.Search(int(bounds.Max-bounds.Min), func(i int) bool { return !p.State.IsOnlyArchived(k, bounds.Min+offset.Queue(i)) }))
+	return from + offset.Queue(sort.Search(int(bounds.Max-from), func(i int) bool { return !p.State.IsOnlyArchived(k, from+offset.Queue(i)) }))
 }
 
 // SkipUnreadable decides how a scan of the archive continues after reading the message at a queue offset has failed

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftmq/raftmq/broker/internal/ingest"
+	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
@@ -17,8 +19,10 @@ import (
 type allowance struct {
 	// consuming is for the leases and acknowledgements of the unread messages in the front, if those must be read.
 	consuming int64
-	// carrying is for a pass that carries all unread messages, which loses room as that of compaction does.
+	// carrying is for a pass that carries all kept messages, which loses room as that of compaction does.
 	carrying int64
+	// releasing is for delivering the pending messages that were carried, if those behind them are not to follow.
+	releasing int64
 	// pass is for a pass of compaction over the log. Copies are larger than their originals, and each new key enlarges
 	// all later snapshots. So the pass loses room in intervals of distinct keys before it reaches log that it can free.
 	pass int64
@@ -37,9 +41,9 @@ type allowance struct {
 // headroomBytes returns the part of the allowance for which old log is removed.
 func (a *allowance) headroomBytes() int64 {
 	if a.passIsFinal {
-		return a.consuming + a.carrying + a.pass
+		return a.consuming + a.carrying + a.releasing + a.pass
 	}
-	return a.consuming + a.carrying + a.unwrittenIndex
+	return a.consuming + a.carrying + a.releasing + a.unwrittenIndex
 }
 
 // countAllowance updates t.allowance if that is due. room is the free space above the reserve on the disk, and logs is
@@ -72,18 +76,32 @@ func (t *Cleaner) countAllowance(l Limits, v *LogView, space commitlog.Space, ro
 	a.consuming = max(min(consuming, frontBytes)-space.ReserveBytes/4/logs, 0) // diskspace.Unblocking has that quarter to itself
 	a.carrying, a.pass = carrying, max(pass-t.front.PendingBytes, 0)
 	a.unwrittenIndex = min(t.compactor.IndexGrowth(0), a.pass)
+	if pass == 0 && t.front.PendingBytes > 0 { // copies of any other kind can have the key index written too
+		a.carrying += t.compactor.IndexGrowth(0)
+	}
+	if a.releasing = 0; v.archive == nil && !t.carriesPending(l) {
+		for _, q := range t.state.PendingQueues() {
+			q.Copies(v.next, func(c compacted.Survivor) bool { a.releasing += int64(c.Size) + ingest.MessageOverhead; return true })
+		}
+	}
 	a.successor = 2 * successor // the copies, and as much for the allowance
 }
 
-// carryGrowth estimates by how much the use of the disk grows if the unread messages are carried for the first time.
+// carryGrowth estimates by how much the use of the disk grows if the unread, delay-level and half messages are carried
+// for the first time.
 func (t *Cleaner) carryGrowth(l Limits, v *LogView) (int64, error) {
-	unread, err := t.backlog.Holders()
-	messages := min(unread.Messages, carriedMax) - t.state.Carried().Len()
+	kept, err := t.backlog.Holders()
+	messages := min(kept.Messages, carriedMax) - t.state.Carried().Len()
+	if pending, _ := t.pending.count(); err == nil && pending > 0 && t.carriesPending(l) {
+		var size int64
+		size, err = t.pending.bytesBefore(v.next, false)
+		messages, kept.Messages, kept.Bytes = messages+pending, kept.Messages+pending, kept.Bytes+size
+	}
 	if messages <= 0 {
 		return 0, err
 	}
-	intervals := unread.Bytes / unread.Messages * messages / l.interval(v)
-	return t.compactor.CarryGrowth(messages, intervals/2), nil // the average copy precedes half of their snapshots
+	intervals := kept.Bytes / kept.Messages * messages / l.interval(v)
+	return t.compactor.CarryGrowth(messages, intervals/2), err // the average copy precedes half of their snapshots
 }
 
 // bytesForPass returns the most by which the use of the disk grows while the intervals are compacted and removed in

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raftmq/raftmq/broker/internal/backlog"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
@@ -14,10 +15,11 @@ import (
 	"github.com/raftmq/raftmq/raftlog"
 )
 
-// With store.when_full = "refuse", unread messages in the oldest interval are carried forward to the end of the log
-// when a disk runs short. The interval then has no unread message, and is removed like any other.
+// With store.when_full = "refuse", the unread, delay-level and half messages in the oldest interval are carried forward
+// to the end of the log when a disk runs short. The interval is then removed like any other.
 
-// carriedMax is the most messages that a broker group carries. Each takes 32 bytes of memory on every member.
+// carriedMax is the most unread messages that a broker group carries, and the most pending ones. Each takes
+// 32 bytes of memory on every member.
 const carriedMax = 2_000_000
 
 // carrying is what the Cleaner remembers about carrying during one term.
@@ -49,17 +51,26 @@ func (t *Cleaner) unreadBytes(l Limits, end offset.Physical) (size int64, ok boo
 	if err != nil {
 		return 0, false, err
 	}
-	return t.compactor.CarryCost(unread, end, max(carriedMax-t.state.Carried().Len(), 0))
+	_, pendingCopies := t.pending.count()
+	return t.compactor.CarryCost(unread, end, max(carriedMax+pendingCopies-t.state.Carried().Len(), 0))
 }
 
-// carryUnread empties the oldest interval of unread messages if a disk is short of space.
-func (t *Cleaner) carryUnread(ctx context.Context, l Limits, v *LogView) {
+// carryOldest empties the oldest interval if a disk is short of space, or if a delay level is blocked.
+func (t *Cleaner) carryOldest(ctx context.Context, l Limits, v *LogView) {
 	end, ok := v.OldestInterval()
-	if short, _ := l.shortage(v, 0); !ok || short == noShortage || !l.carries(t.state) {
+	short, _ := l.shortage(v, 0)
+	isDue := short != noShortage && l.carries(t.state)
+	if !ok || (!isDue && !v.copyRefused) {
 		return
 	}
-	if t.hasUnread(v, end.End) && t.copyingPays(l, v, &t.carrying.nextJudgement) && t.canFreeSegment(l, v) {
-		t.carry(ctx, l, end.End)
+	pending, blocked := t.pendingToCarry(l, v, end.End)
+	if blocked { // a backlog in the interval must be read first
+		size, ok, _ := t.unreadBytes(l, end.End)
+		blocked = ok && size*copyFactor <= int64(end.End-v.first)
+	}
+	isDue = isDue && (len(pending) > 0 || t.hasUnread(v, end.End))
+	if wanted := blocked || (isDue && t.copyingPays(l, v, &t.carrying.nextJudgement)); wanted && t.canFreeSegment(l, v) {
+		t.carry(ctx, l, pending, end.End)
 	}
 }
 
@@ -74,15 +85,15 @@ func (t *Cleaner) canFreeSegment(l Limits, v *LogView) bool {
 	return err == nil && t.headroom.Allows(t.front.Begin, int(size))
 }
 
-// carry copies the unread messages before end, and reports whether that has succeeded.
-func (t *Cleaner) carry(ctx context.Context, l Limits, end offset.Physical) bool {
+// carry copies the unread and the given pending messages before end, and reports whether that has succeeded.
+func (t *Cleaner) carry(ctx context.Context, l Limits, pending []state.PendingQueue, end offset.Physical) bool {
 	unread, err := t.unreadBefore(l, end)
 	if err == nil {
-		t.copied, err = true, t.compactor.Carry(ctx, unread, end)
+		t.copied, err = true, t.compactor.Carry(ctx, unread, pending, end)
 	}
 	t.backlog.ForgetUnread()
-	if t.noteCarry(err); err == nil && len(unread) > 0 {
-		t.logger.Info("unread messages carried forward", "queues", len(unread))
+	if t.noteCarry(err); err == nil && len(unread)+len(pending) > 0 {
+		t.logger.Info("unread messages carried forward", "queues", len(unread)+len(pending))
 	}
 	return err == nil
 }
@@ -105,7 +116,7 @@ func (t *Cleaner) keepCarried(ctx context.Context, l Limits, v *LogView, due boo
 	if !due || v.archive == nil || !t.state.Carried().Needs(end.End) {
 		return due
 	}
-	return (l.isTooOld(*v) || t.worthCopying(l, v)) && t.carry(ctx, l, end.End)
+	return (l.isTooOld(*v) || t.worthCopying(l, v)) && t.carry(ctx, l, nil, end.End)
 }
 
 // carriedBefore returns the first retained ordinal of each queue that has a carried message before end.
@@ -129,6 +140,9 @@ func (t *Cleaner) expireCarried(ctx context.Context, l Limits, v *LogView) {
 	version, cutoff := t.state.TopicsVersion(), t.groupTime()-l.age.Milliseconds()
 	var due []state.Expiry
 	for k := range t.state.Carried().Backlog(math.MaxInt64) {
+		if topic := t.state.TopicByID(k.Topic); topic == nil || backlog.HoldsPending(topic) {
+			continue
+		}
 		first, found, err := t.state.FirstYoungCarried(k, cutoff)
 		if err != nil {
 			t.logger.Warn("cannot determine the age of carried messages", "error", err)

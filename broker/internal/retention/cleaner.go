@@ -36,23 +36,22 @@ const (
 
 // Cleaner proposes boundaries and the removal of old log while this member leads.
 type Cleaner struct {
-	limits       func() Limits
-	node         *raftlog.Node
-	state        *state.State
-	settings     *settings.Settings
-	backlog      *backlog.View
-	holds        holds
-	pending      []Pending
-	move         func(ctx context.Context, before offset.Physical) error // see Movable.Move
-	movableBytes func(before offset.Physical) (int64, error)             // size of the messages that move can move
-	compactor    Compactor
-	headroom     *ingest.Headroom
-	wall         func() time.Time
-	groupTime    func() int64 // group time, ms
-	proposer     rpc.Proposer
-	losses       *lossReporter
-	expirer      *expirer
-	logger       hclog.Logger
+	limits    func() Limits
+	node      *raftlog.Node
+	state     *state.State
+	settings  *settings.Settings
+	backlog   *backlog.View
+	holds     holds
+	pending   pendingMessages
+	move      func(ctx context.Context, before offset.Physical) error
+	compactor Compactor
+	headroom  *ingest.Headroom
+	wall      func() time.Time
+	groupTime func() int64 // group time, ms
+	proposer  rpc.Proposer
+	losses    *lossReporter
+	expirer   *expirer
+	logger    hclog.Logger
 
 	shortSince      time.Time              // since when a disk has been short of space that this broker group could free
 	warnedFreeMin   int64                  // the minimum of free space that was last logged as unreachable
@@ -82,18 +81,18 @@ type Deps struct {
 	Now        func() time.Time
 	GroupClock *clock.Group
 	Holds      []Hold
-	Pending    []Pending // all sets of messages that are delivered by appending a copy
-	Movable    Movable   // the set among them that can be moved to the end of the log
+	Move       func(ctx context.Context, before offset.Physical) error // stores the scheduled messages before a position again
 	Compactor  Compactor
 	Logger     hclog.Logger
 }
 
 // New returns a Cleaner. Call its Prepare and then Run for each term in which this member is the leader.
 func New(d Deps) *Cleaner {
-	all := holds(d.Holds)
+	pending := pendingMessages{d.State}
+	all := append(holds{pending}, d.Holds...)
 	return &Cleaner{
-		limits: logLimits(d.Settings, d.State), node: d.Node, state: d.State, settings: d.Settings, backlog: d.Backlog, holds: all, pending: d.Pending,
-		move: d.Movable.Move, movableBytes: d.Movable.BytesBefore, wall: d.Now, groupTime: d.GroupClock.Now,
+		limits: logLimits(d.Settings, d.State), node: d.Node, state: d.State, settings: d.Settings, backlog: d.Backlog, holds: all, pending: pending,
+		move: d.Move, wall: d.Now, groupTime: d.GroupClock.Now,
 		headroom: d.Headroom, proposer: d.Node,
 		logger: d.Logger, compactor: d.Compactor,
 		losses: &lossReporter{state: d.State, backlog: d.Backlog, events: d.Events},
@@ -166,7 +165,7 @@ func (t *Cleaner) decide(ctx context.Context) (removed int64) {
 	t.warnIfUnreachable(limits, &v)
 	t.expireCarried(ctx, limits, &v)
 	for removed < roundBytes {
-		t.carryUnread(ctx, limits, &v)
+		t.carryOldest(ctx, limits, &v)
 		if t.judgeDisks(limits, &v); !t.removeOldest(ctx, limits, v) {
 			break
 		}

@@ -26,9 +26,9 @@ type Compactor interface {
 	// CompactQueues copies what is needed of the messages of each queue below an ordinal. It ignores queues that are not
 	// compacted.
 	CompactQueues(ctx context.Context, below map[consumequeue.Key]offset.Queue) error
-	// Carry copies what the log before end has of each queue from an ordinal on, for queues that are not compacted.
-	Carry(ctx context.Context, from map[consumequeue.Key]offset.Queue, end offset.Physical) error
-	// CarryCost returns the size of those copies. ok is false if more than firstCopiesMax messages have none so far.
+	// Carry copies what the log before end has of each queue from an ordinal on, and of the pending messages.
+	Carry(ctx context.Context, from map[consumequeue.Key]offset.Queue, pending []state.PendingQueue, end offset.Physical) error
+	// CarryCost returns the size of the former. ok is false if more than firstCopiesMax messages have none so far.
 	CarryCost(from map[consumequeue.Key]offset.Queue, end offset.Physical, firstCopiesMax int64) (bytes int64, ok bool, err error)
 	// CarryGrowth returns how much more disk space messages take after their first copy, with that many snapshots of them.
 	CarryGrowth(messages, snapshots int64) int64

@@ -23,7 +23,7 @@ func (t *Cleaner) bytesToCopy(l Limits, v *LogView, end offset.Physical) (total 
 	}
 	var pending, compacted int64
 	if isHeld := v.waiting > 0 && v.waiting < end; isHeld || v.archive != nil {
-		pending, err = pendingBytesBefore(t.pending, end)
+		pending, err = t.pending.bytesBefore(end, false)
 	}
 	if err == nil && t.state.Survivors().Needs(end) {
 		compacted, err = t.compactor.BytesBefore(end)
@@ -37,11 +37,11 @@ func (t *Cleaner) keptBytes(l Limits, v *LogView, end offset.Physical) (total in
 	if total, ok, err = t.unreadBytes(l, end); total > 0 {
 		total, ok, err = t.unreadBytes(l, math.MaxInt64)
 	}
-	var scheduled int64
+	var pending int64
 	if ok && v.archive == nil {
-		scheduled, err = t.movableBytes(math.MaxInt64)
+		pending, err = t.pending.bytesBefore(math.MaxInt64, !t.carriesPending(l))
 	}
-	return total + scheduled + t.state.Survivors().Bytes(), ok && err == nil, err
+	return total + pending + t.state.Survivors().Bytes(), ok && err == nil, err
 }
 
 // worthCopying is copyingPays for an interval that is due already. If it has unread messages, the size limit gives

@@ -113,7 +113,7 @@ func (t *Cleaner) measureFront(l Limits, v *LogView, disks diskspace.Group, full
 	}
 	a := &t.allowance
 	t.node.SetAside(diskspace.Needs{
-		Copies: front.PendingBytes, Compaction: a.pass + a.carrying, Consumers: a.consuming, Successor: a.successor, Redundancy: l.keepUnread,
+		Copies: front.PendingBytes, Compaction: a.pass + a.carrying + a.releasing, Consumers: a.consuming, Successor: a.successor, Redundancy: l.keepUnread,
 	})
 
 	// New messages get half of the room, because they may lengthen the front and need a copy themselves.
@@ -124,7 +124,7 @@ func (t *Cleaner) measureFront(l Limits, v *LogView, disks diskspace.Group, full
 	}
 	t.headroom.Update(ingest.DiskCheck{
 		Front: front, Low: diskFull || (known && room < front.PendingBytes), FullRemark: fullRemark, FreeKnown: known, HasPending: hasPending,
-		SpareBytes: spare, RecheckBytes: recheck, IntervalBytes: l.interval(v), PromisedBytes: tightest.Promised + a.consuming,
+		SpareBytes: spare, RecheckBytes: recheck, IntervalBytes: l.interval(v), PromisedBytes: tightest.Promised + a.consuming + a.carrying,
 	})
 	if v.headroomBytes = front.PendingBytes + a.headroomBytes(); l.keepUnread {
 		v.headroomBytes += front.PendingBytes // for the sends that arrive while the copies are made
@@ -151,6 +151,6 @@ func (t *Cleaner) hasPending(l Limits, v *LogView) (bool, error) {
 	case v.waiting == 0:
 		return false, nil
 	}
-	oldest, err := oldestHeld(t.pending) // v.waiting may be a popped message
+	oldest, err := t.pending.Oldest() // v.waiting may be a popped message
 	return oldest > 0, err
 }

@@ -15,21 +15,6 @@ type Hold interface {
 	Oldest() (offset.Physical, error)
 }
 
-// Pending is a set of delayed, scheduled or half messages, each of which is delivered by appending a copy to the log.
-type Pending interface {
-	Hold
-	// BytesBefore returns the disk space that copies of the pending messages in the local log before end take.
-	BytesBefore(end offset.Physical) (int64, error)
-}
-
-// Movable is a set of pending messages that can be copied to the end of the log, so that the originals are no longer
-// needed.
-type Movable interface {
-	Pending
-	// Move moves as many as it can of the pending messages before the given physical offset.
-	Move(ctx context.Context, before offset.Physical) error
-}
-
 // holds combines all holds of a member.
 type holds []Hold
 
@@ -45,18 +30,6 @@ func oldestHeld[H Hold](all []H) (oldest offset.Physical, err error) {
 		}
 	}
 	return oldest, nil
-}
-
-// pendingBytesBefore returns the sum of BytesBefore over all.
-func pendingBytesBefore(all []Pending, end offset.Physical) (total int64, err error) {
-	for _, pending := range all {
-		size, err := pending.BytesBefore(end)
-		if err != nil {
-			return 0, err
-		}
-		total += size
-	}
-	return total, nil
 }
 
 // Evicter is a Hold that can give up its messages so that retention can proceed.

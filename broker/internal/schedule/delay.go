@@ -131,7 +131,11 @@ func (d *Delays) releaseLevel(ctx context.Context, level int32, k consumequeue.K
 	if due == 0 {
 		return time.Duration(wait) * time.Millisecond, nil
 	}
-	for due > 1 && !d.writer.Headroom.Allows(units[due-1].Position, ingest.ReleaseBytesMax+int(units[due-1].Size)) {
+	newest := make([]offset.Physical, due) // the highest position up to each message: carried ones are out of order
+	for i := range newest {
+		newest[i] = max(newest[max(i-1, 0)], d.state.PendingPosition(k, cursor+offset.Queue(i), units[i].Position))
+	}
+	for due > 1 && !d.writer.Headroom.Allows(newest[due-1], ingest.ReleaseBytesMax+int(units[due-1].Size)) {
 		due /= 2 // on a low disk there may still be room for the first messages, which are in the front of the log
 	}
 	stored, n, _, err := d.messages.AppendWanted(nil, k, cursor, units[:due], ingest.ReleaseBytesMax, nil)
@@ -145,6 +149,9 @@ func (d *Delays) releaseLevel(ctx context.Context, level int32, k consumequeue.K
 	messages, err := msginfo.DecodeAll(stored, n)
 	if err != nil {
 		return 0, fmt.Errorf("level %d at %d: %w", level, cursor, err)
+	}
+	for i := range messages {
+		messages[i].PhysicalOffset = newest[i] // for ingest.Headroom
 	}
 	if err := d.advance(ctx, level, cursor, cursor+offset.Queue(n), messages); err != nil {
 		return 0, err
@@ -195,6 +202,9 @@ func (d *Delays) countElapsed(level int32, units []consumequeue.Unit) (n int, re
 		if tier.IsReadFailure(err) && !tier.IsDamage(err) {
 			return tier.RetryPause.Milliseconds() // the store may answer the next read, which must not release the message early
 		}
+		if errors.Is(err, commitlog.ErrNotFound) && d.state.Carried().InUse() {
+			return 2 * releaseSlack.Milliseconds() // it was carried forward since its unit was read
+		}
 		if err != nil {
 			return 0 // a read error is reported when the message is released
 		}
@@ -208,56 +218,6 @@ func (d *Delays) countElapsed(level int32, units []consumequeue.Unit) (n int, re
 		remaining = remainingAt(0)
 	}
 	return n, remaining
-}
-
-// Oldest returns the position of the oldest delayed message that was not released, 0 if there is none.
-func (d *Delays) Oldest() (oldest offset.Physical, err error) {
-	topic := d.state.Topic(message.ScheduleTopic)
-	if topic == nil {
-		return 0, nil
-	}
-	for level := int32(1); level <= topic.Queues(); level++ {
-		k := consumequeue.Key{Topic: topic.ID, Queue: level - 1}
-		cursor, held := d.state.DelayCursor(level), d.state.Range(k)
-		cursor = max(cursor, held.Min)
-		if cursor >= held.Max {
-			continue
-		}
-		first, err := d.state.Units(nil, k, cursor, 1)
-		if err != nil {
-			return 0, fmt.Errorf("delay level %d at %d: %w", level, cursor, err)
-		}
-		if len(first) > 0 && (oldest == 0 || first[0].Position < oldest) {
-			oldest = first[0].Position
-		}
-	}
-	return oldest, nil
-}
-
-// BytesBefore returns the disk space that copies of the unreleased delayed messages before the position end take.
-func (d *Delays) BytesBefore(end offset.Physical) (total int64, err error) {
-	topic := d.state.Topic(message.ScheduleTopic)
-	if topic == nil {
-		return 0, nil
-	}
-	var units []consumequeue.Unit
-	for level := int32(1); level <= topic.Queues(); level++ {
-		k := consumequeue.Key{Topic: topic.ID, Queue: level - 1}
-		bounds := d.state.LocalRange(k)
-		for at := max(d.state.DelayCursor(level), bounds.Min); at < bounds.Max; at += offset.Queue(len(units)) {
-			if units, err = d.state.Units(units[:0], k, at, ingest.UnitsPerRead); err != nil {
-				return 0, fmt.Errorf("delay level %d at %d: %w", level, at, err)
-			}
-			before := sort.Search(len(units), func(i int) bool { return units[i].Position >= end })
-			for _, u := range units[:before] {
-				total += int64(u.Size) + ingest.MessageOverhead
-			}
-			if before < ingest.UnitsPerRead {
-				break
-			}
-		}
-	}
-	return total, nil
 }
 
 // advance proposes that the cursor of level moves and messages are released, and waits for it.

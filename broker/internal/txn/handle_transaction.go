@@ -85,7 +85,8 @@ func (t *transactions) end(r *rpc.Request) error {
 		return rpc.Refuse(rpc.ErrSystem, "Find prepared transaction message failed: there is none at offset %d", header.HalfOffset)
 	}
 	_, open := t.State.Waits(state.HalfMessages, at)
-	mayBeLost := t.State.PositionMayBeReused(offset.Physical(header.Position)) && at >= t.State.Range(k).Min // another transaction may have taken its offset
+	isStored := func() bool { return at >= t.State.Range(k).Min && t.State.SkipHole(k, at) == at }
+	mayBeLost := t.State.PositionMayBeReused(offset.Physical(header.Position)) && isStored() // another transaction may have taken its offset
 	if !open && !mayBeLost {
 		r.Succeed(nil, nil)
 		return nil

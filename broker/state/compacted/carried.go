@@ -11,6 +11,28 @@ import (
 // A second Table has the unread messages that were carried forward from old log. There, the survivors of a queue are
 // one run without holes, from its first ordinal to its horizon, and there are no marks. Only the methods of this file,
 // Move and RemoveTopic change such a table.
+//
+// Transactions end in any order, so the copies of half messages are a set with holes instead.
+
+// NoHorizon is the horizon of a queue whose copies are such a set.
+const NoHorizon offset.Queue = math.MaxInt64
+
+// Add adds s to the set of queue k. It reports false and changes nothing unless s follows all copies in that set.
+func (t *Table) Add(k consumequeue.Key, s Survivor) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	q := t.queues[k]
+	if q == nil {
+		q = &queue{first: s.Ordinal}
+		t.insertLocked(k, q)
+	}
+	if page, _ := q.seek(s.Ordinal); page < len(q.pages) {
+		return false
+	}
+	t.appendLocked(k, q, s)
+	q.horizon = NoHorizon
+	return true
+}
 
 // Extend adds s to the run of queue k. If s does not continue the run, it replaces it.
 func (t *Table) Extend(k consumequeue.Key, s Survivor) {
@@ -33,10 +55,32 @@ func (t *Table) Trim(end offset.Physical) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for k, q := range t.queues {
-		if last, ok := q.lastBefore(end); ok {
+		switch last, ok := q.lastBefore(end); {
+		case ok && q.horizon == NoHorizon:
+			t.trimSetLocked(k, q, end)
+		case ok:
 			t.dropBelowLocked(k, q, last+1)
 		}
 	}
+}
+
+// trimSetLocked forgets only the copies before end.
+func (t *Table) trimSetLocked(k consumequeue.Key, q *queue, end offset.Physical) {
+	var gone []offset.Queue
+	first := NoHorizon
+	for _, p := range q.pages {
+		for _, s := range p.survivors {
+			if s.Position < end {
+				gone = append(gone, s.Ordinal)
+			} else {
+				first = min(first, s.Ordinal)
+			}
+		}
+	}
+	for _, ordinal := range gone {
+		t.removeLocked(k, q, ordinal)
+	}
+	t.dropBelowLocked(k, q, first)
 }
 
 // lastBefore returns the highest ordinal whose copy lies before end.

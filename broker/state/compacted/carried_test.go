@@ -72,3 +72,45 @@ func TestCarriedRunAgainstAList(t *testing.T) {
 		}
 	}
 }
+
+// A set with holes loses exactly the copies that are trimmed, also after it was restored from its checkpoints.
+func TestCarriedSetAgainstAList(t *testing.T) {
+	rng := rand.New(rand.NewPCG(3, 3))
+	table, saved := &Table{}, map[string][]byte{}
+	var set []Survivor
+	last := Survivor{Size: 1}
+	for range 300 {
+		for range 1 + rng.IntN(600) {
+			last.Ordinal, last.Position = last.Ordinal+1+offset.Queue(rng.IntN(3)), last.Position+1
+			if set = append(set, last); !table.Add(testQueue, last) || table.Add(testQueue, set[rng.IntN(len(set))]) {
+				t.Fatal("a new copy is refused, or a repeated one accepted")
+			}
+		}
+		for i := rng.IntN(len(set)); i < len(set); i += 1 + rng.IntN(9) {
+			last.Position++
+			set[i].Position = last.Position
+			table.Move(testQueue, set[i])
+		}
+		cut := min(set[rng.IntN(len(set))].Position+offset.Physical(rng.IntN(100)), last.Position+1)
+		table.Trim(cut)
+		set = slices.DeleteFunc(set, func(s Survivor) bool { return s.Position < cut })
+		table.Gather(func(key string, value []byte) {
+			if saved[key] = value; value == nil {
+				delete(saved, key)
+			}
+		})
+		if !maps.EqualFunc(saved, recordsOf(table), bytes.Equal) {
+			t.Fatal("the checkpoints differ from the table")
+		}
+		if rng.IntN(5) == 0 {
+			table = restored(t, saved)
+		}
+		first, horizon, ok := table.Bounds(testQueue)
+		if !slices.Equal(slices.Collect(table.All(testQueue)), set) || table.Len() != int64(len(set)) || ok != (len(set) > 0) {
+			t.Fatalf("the table has %d copies, and differs from the list of %d", table.Len(), len(set))
+		}
+		if ok && (first != set[0].Ordinal || horizon != NoHorizon) {
+			t.Fatalf("the bounds are %d and %d, and the first copy is %d", first, horizon, set[0].Ordinal)
+		}
+	}
+}
