@@ -101,6 +101,7 @@ func TestDelayLevelsAndOpenTransactionsAreCarried(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
+			hasTier.Store(false)
 			simulate(t, tt.options, func(c *cluster) {
 				c.configure(func(o *broker.Options) {
 					if !hasTier.Load() {
@@ -124,6 +125,9 @@ func TestDelayLevelsAndOpenTransactionsAreCarried(t *testing.T) {
 // The age of a copy is that of its original: it decides when a transaction without producers is discarded.
 func TestACarriedTransactionKeepsItsAge(t *testing.T) {
 	simulate(t, oneMember, func(c *cluster) {
+		c.configure(func(o *broker.Options) { // fewer timers make the two hours cheaper
+			o.HeartbeatInterval, o.Raft.HeartbeatTimeout, o.Raft.ElectionTimeout, o.Raft.LeaderLeaseTimeout = 3*time.Second, 5*time.Second, 5*time.Second, 3*time.Second
+		})
 		w := c.startWaiting()
 		half := w.begin([]byte("abandoned"))
 		c.Pass(110 * time.Minute)

@@ -2,6 +2,7 @@ package fulldisk
 
 import (
 	"encoding/binary"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -26,6 +27,11 @@ const (
 	// storedOverhead is what a kept message takes besides its body, at most.
 	storedOverhead = 400
 )
+
+var smallMessages = flag.Int("small-messages", 400, "number of kept messages in a row after which their bodies are large")
+
+// extraMiB makes room for the key index of many small messages, which takes up to 10 MiB of any disk for each broker group.
+var extraMiB = flag.Int64("extra-mib", 0, "additional disk space for each broker group")
 
 // keptKind is a kind of message that a full disk must not lose.
 type keptKind struct {
@@ -82,7 +88,7 @@ func TestSendsGoOnWhileKeptMessagesTakeAThirdOfTheDisk(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 3))
 			groups, nodes := 1+rng.IntN(4), 1+2*int(seed%2)
-			diskMiB := int64(groups)*6 + 4 + rng.Int64N(12)
+			diskMiB := int64(groups)*(6+*extraMiB) + 4 + rng.Int64N(12)
 			sizes := []int64{diskMiB, diskMiB + rng.Int64N(4), diskMiB * (1 + rng.Int64N(3))}[:nodes]
 			rng.Shuffle(nodes, func(i, j int) { sizes[i], sizes[j] = sizes[j], sizes[i] })
 			t.Logf("%d broker groups on disks of %v MiB", groups, sizes)
@@ -148,7 +154,13 @@ func (p *promise) keep(size int) {
 	body, dilution := make([]byte, []int{64, 2 << 10, 8 << 10, 16 << 10, 32 << 10}[p.rng.IntN(5)]), []int{0, 0, 1, 4}[p.rng.IntN(4)]
 	p.T.Logf("%s: %d KiB in bodies of %d bytes to %d broker groups, among %d times as much traffic", kind.name, size>>10, len(body), len(groups), dilution)
 	other := 0
-	for i := range size / (len(body) + storedOverhead) {
+	for i := 0; ; i++ {
+		if i == *smallMessages {
+			body = make([]byte, bodyBytes)
+		}
+		if size -= len(body) + storedOverhead; size < 0 {
+			return
+		}
 		g := groups[i%len(groups)]
 		p.numbers++
 		binary.BigEndian.PutUint32(body, uint32(p.numbers))

@@ -38,6 +38,11 @@ var waitingMutants = []mutant{
 		pkg: "test/tier", test: "TestBurstOfOrdinaryMessagesLeavesRoomForDelayedOnes",
 	},
 	{
+		name: "blocked-level-stays", what: "a delay level whose first messages were carried forward keeps a disk full",
+		file: "broker/internal/retention/pending.go", is: "append(queues, q), true", becomes: "append(queues, q), false",
+		pkg: "test/fulldisk", test: "TestADelayLevelThatWasCarriedInPartLeavesAFullDisk",
+	},
+	{
 		name: "front-grows-for-free", what: "messages that become part of the front of the log leave no room for their copies",
 		file: "broker/internal/retention/front.go", is: "- uncounted) / 2", becomes: "- uncounted) * 2",
 		pkg: "test/tier", test: "TestPendingMessagesLeaveADiskThatABurstHasFilled",
