@@ -222,6 +222,17 @@ func TestParkedPullIsLookedAtOnlyAfterAnEvent(t *testing.T) {
 	})
 }
 
+// A snapshot may bring a reset, a deletion or a revocation, and announces itself only by a release.
+func TestReleaseBetweenTheCheckAndTheParkingIsNotMissed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newHoldBench(t, 1)
+		b.hold.ReleaseAll()
+		synctest.Wait()
+		b.park(1, time.Minute) // with the count of events from the start
+		b.wantLooks(t, "after the release", 1)
+	})
+}
+
 func TestEventDuringALookIsNotMissed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newHoldBench(t, 1)
