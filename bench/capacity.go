@@ -2,6 +2,7 @@ package bench
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -35,7 +36,7 @@ func (c *CapacitySearch) Do(ctx context.Context) (*Search, *Run, error) {
 	t := trials{CapacitySearch: c, search: &Search{SLO: c.SLO}}
 	err := t.find(ctx)
 	switch {
-	case ctx.Err() != nil:
+	case ctx.Err() != nil && !errors.Is(err, errDelivery):
 		t.search.Note, err = "the search was interrupted", nil
 	case err != nil:
 		return t.search, t.last, err
@@ -113,10 +114,13 @@ func (t *trials) try(ctx context.Context, s Settings, rate float64) (bool, error
 	return ok, ctx.Err()
 }
 
-// checkDelivery returns an error if the run broke a guarantee, or could not verify one.
+// errDelivery is reported even after an interrupt.
+var errDelivery = errors.New("the delivery check failed or could not be completed")
+
+// checkDelivery returns errDelivery if the run broke a guarantee, or could not verify one.
 func (r *Run) checkDelivery() error {
 	if broken := (&Report{Runs: []Run{*r}}).Broken(); len(broken) > 0 {
-		return fmt.Errorf("the delivery check failed or could not be completed: %s", broken[0])
+		return fmt.Errorf("%w: %s", errDelivery, broken[0])
 	}
 	return nil
 }

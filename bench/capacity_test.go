@@ -95,6 +95,24 @@ func TestALostMessageEndsASearch(t *testing.T) {
 	}
 }
 
+// The tool looks for a lost message for 20 s, which invites Ctrl-C.
+func TestAnInterruptDoesNotHideALostMessage(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	m := queueModel{consumes: 1e6}
+	c := CapacitySearch{SLO: SLO{99, seconds(1)}, Settings: Settings{Kind: EndToEnd, Rate: 10}}
+	c.Run = func(ctx context.Context, s Settings) (*Run, error) {
+		if m.runs == 2 {
+			m.lost = 1
+			interrupt()
+		}
+		return m.run(ctx, s)
+	}
+	if _, run, err := c.Do(ctx); err == nil || run.Checks.Lost != 1 {
+		t.Errorf("%+v, %v", run.Checks, err)
+	}
+}
+
 func TestACurveEndsWhereTheSystemFallsBehind(t *testing.T) {
 	m := queueModel{consumes: 190}
 	points, err := MeasureCurve([]float64{50, 100, 200, 400}, func(rate float64) (*Run, error) {

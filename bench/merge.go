@@ -36,12 +36,15 @@ func Merge(reports []*Report) (*Report, error) {
 		}
 		sum.Streams = append(sum.Streams, stream)
 	}
-	return &Report{Label: reports[0].Label, Started: reports[0].Started, Environment: reports[0].Environment, Runs: []Run{sum}}, nil
+	return &Report{Label: reports[0].Label, Started: reports[0].Started, Environment: reports[0].Environment, Runs: []Run{sum}, Merged: true}, nil
 }
 
 func (r *Report) checkMergeable(earlier []*Report) error {
 	if len(r.Runs) != 1 || r.Search != nil || r.Runs[0].Settings.Kind == Failover {
 		return errors.New("is of a sweep, suite, search or fail-over; only single runs can be merged")
+	}
+	if r.Merged {
+		return errors.New("is already a merge, so its runs might count twice; use only the generators' own reports")
 	}
 	run := &r.Runs[0]
 	for i, report := range earlier {

@@ -43,6 +43,13 @@ func TestMergeRefusesWhatDoesNotAddUp(t *testing.T) {
 		change func(*Report)
 	}{
 		{"is a copy of report 1", func(r *Report) { *r = *reportWith(1, 5) }},
+		{"is already a merge", func(r *Report) {
+			merged, _ := Merge([]*Report{reportWith(1, 5), r})
+			var file strings.Builder
+			merged.WriteJSON(&file)
+			read, _ := ReadReport(strings.NewReader(file.String()))
+			*r = *read
+		}},
 		{"started 1m0s apart", func(r *Report) { r.Runs[0].Started = r.Started.Add(time.Minute) }},
 		{"has another workload", func(r *Report) { r.Runs[0].Settings.Size = 1 }},
 		{"has another workload", func(r *Report) { r.Runs[0].Settings.Rate = 0 }},

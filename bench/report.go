@@ -20,6 +20,8 @@ type Report struct {
 	Environment Environment `json:"environment"`
 	Runs        []Run       `json:"runs"`
 	Search      *Search     `json:"find_max,omitempty"`
+	// Merged says that the report is a result of Merge.
+	Merged bool `json:"merged,omitempty"`
 }
 
 // ErrFormat: a file is no report of this version.

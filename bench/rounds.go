@@ -60,10 +60,11 @@ func SpreadOf(values []float64) Spread {
 	return Spread{Rounds: n, Min: sorted[0], Median: (sorted[(n-1)/2] + sorted[n/2]) / 2, Max: sorted[n-1]}
 }
 
-// factor is the ratio of the highest to the lowest value, or 1 if there is none.
+// factor is the ratio of the highest to the lowest value, or 1 if there is none. A capacity of 0 counts as the lowest
+// rate that a search tries.
 func (s Spread) factor() float64 {
 	if s.Min == 0 {
-		return 1
+		return max(1, s.Max/lightestRate)
 	}
 	return s.Max / s.Min
 }

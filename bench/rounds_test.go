@@ -43,6 +43,8 @@ func TestVerdicts(t *testing.T) {
 		{rateUnit, []float64{95, 100, 105}, []float64{0, 0, 0}, "A is better"},
 		{rateUnit, []float64{95, 100, 195}, []float64{190, 200, 210}, "no difference"},
 		{rateUnit, []float64{70, 100, 105}, []float64{110, 120, 130}, "no difference"},
+		{rateUnit, []float64{0, 100, 105}, []float64{110, 110, 110}, "no difference"},
+		{rateUnit, []float64{0, 0, 20}, []float64{900, 900, 900}, "B is better"},
 		{rateUnit, []float64{100, 100, 100}, []float64{104, 104, 104}, "no difference"},
 		{rateUnit, []float64{0, 0, 0}, []float64{0, 0, 0}, "no difference"},
 		{rateUnit, []float64{100, 100, 100}, []float64{900, 900}, "too few rounds to tell"},
