@@ -47,3 +47,16 @@ func TestALitePullConsumerConfirmsItsFirstCommitAfterAReset(t *testing.T) {
 		})
 	}
 }
+
+func TestTheLastCommitOfALitePullConsumerMayArriveAfterItHasUnregistered(t *testing.T) {
+	resetGroup(t, func(_ *testing.T, g *testGroup, leader int) {
+		a := &attached{g: g, id: "lite", conn: remoting.NewClient(remoting.ClientOptions{Dial: g.net.Host("lite").Dial})}
+		defer a.conn.Close()
+		a.declare("CLUSTERING", "*", 1, leader)
+		g.reset(leader, "map[{RaftNode00 0 T}:3]", "queueId", 0, "offset", 3)
+		a.ask(leader, protocol.CodeLitePullMessage, pullFields("g", "T", 0, 3), nil)
+		a.ask(leader, protocol.CodeUnregisterClient, fields("clientID", a.id, "consumerGroup", "g"), nil)
+		a.commitOneway(leader, 10)
+		g.wantOffset(leader, 3)
+	})
+}

@@ -1,6 +1,7 @@
 package offsets
 
 import (
+	"net/netip"
 	"strings"
 
 	"github.com/raftmq/raftmq/broker/internal/clients"
@@ -21,33 +22,41 @@ const questionsMax = 3
 // replay is a lite pull consumer's first pass over a queue after a reset.
 type replay struct {
 	clientID   string
-	confirmed  bool // a commit was not from before the reset, so no later one is
+	from       netip.AddrPort // of its last pull
+	confirmed  bool           // a commit was not from before the reset, so no later one is
 	unanswered int
 }
 
 // NoteLitePull records that a lite pull consumer reads a queue after it has followed a reset.
-func (g *ResetGuard) NoteLitePull(q state.GroupQueue, clientID string) {
+func (g *ResetGuard) NoteLitePull(q state.GroupQueue, clientID string, from netip.AddrPort) {
 	g.with(q, func(one *guardedQueue) {
 		if one.replay.clientID != clientID {
 			one.replay = replay{clientID: strings.Clone(clientID)}
 		}
+		one.replay.from = from
 	})
 }
 
 // unconfirmedSender returns the client id of the sender of c if that client has to confirm c, and otherwise "".
+// A client that closes also unregisters at the followers, which can overtake its last commits. Only their address then
+// tells whose they are.
 func (g *ResetGuard) unconfirmedSender(c state.OffsetCommit, from clients.Origin) (clientID string) {
 	if c.Generation == 0 {
 		return ""
 	}
+	var open replay
 	g.mu.Lock()
 	if one := g.queues[queueOf(c)]; one != nil && one.reset[0] == resetCount(c.Generation) && !one.replay.confirmed {
-		clientID = one.replay.clientID
+		open = one.replay
 	}
 	g.mu.Unlock()
-	if clientID == "" || g.consumers.ClientID(c.Group, from) != clientID {
+	if open.clientID == "" {
 		return ""
 	}
-	return clientID
+	if sender := g.consumers.ClientID(c.Group, from); sender == open.clientID || (sender == "" && from.Client == open.from) {
+		return open.clientID
+	}
+	return ""
 }
 
 // confirm reports whether the status of the client that sent c shows that c is no old commit. status is nil if the

@@ -58,7 +58,7 @@ func (p *puller) redirect(r *rpc.Request, q *pull, wasParked bool) bool {
 	case standing == offsets.Following, guard.HasRead(queue, q.from):
 		q.followed = reset.ID
 		if standing == offsets.Following && q.isLite(r) {
-			guard.NoteLitePull(queue, id)
+			guard.NoteLitePull(queue, id, r.Client)
 		}
 		guard.NoteRead(queue, reset.ID, q.from)
 	}
