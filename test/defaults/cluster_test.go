@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -40,10 +41,6 @@ func startCluster(t *testing.T) *cluster {
 	var err error
 	c.portBase, err = strconv.Atoi(cmp.Or(os.Getenv("PORT_BASE"), "29700"))
 	c.check(err)
-	if c.program == "" {
-		c.program = filepath.Join(c.dir, "raftmq")
-		c.check(exec.Command("go", "build", "-o", c.program, "github.com/raftmq/raftmq/cmd/raftmq").Run())
-	}
 	c.check(c.command("config", "init", "cluster.hcl", "--secure", "--hosts", "127.0.0.1,127.0.0.2,127.0.0.3").Run())
 	file := filepath.Join(c.dir, "cluster.hcl")
 	text, err := os.ReadFile(file)
@@ -88,8 +85,10 @@ func (c *cluster) check(err error) {
 }
 
 func (c *cluster) address(node, port int) string {
-	return fmt.Sprintf("127.0.0.%d:%d", node+1, c.portBase+10+50*node+port)
+	return fmt.Sprintf("127.0.0.%d:%d", node+1, c.port(node, port))
 }
+
+func (c *cluster) port(node, port int) int { return c.portBase + 10 + 50*node + port }
 
 func (c *cluster) proxy() string { return fmt.Sprint("127.0.0.1:", c.portBase+1) }
 
@@ -136,9 +135,9 @@ func (c *cluster) insist(args ...string) error {
 	return eventually(func() error { return c.run(nil, args...) })
 }
 
-// aim makes strike send a signal to the node that leads the first broker group, and so the catalog. It first restarts
+// aim makes strike bring a fault on the node that leads the first broker group, and so the catalog. It first restarts
 // the node that was killed before.
-func (c *cluster) aim(signal string) {
+func (c *cluster) aim(fault func(*cluster) error) {
 	if c.victim != "" {
 		c.startNode(c.victim)
 	}
@@ -148,7 +147,7 @@ func (c *cluster) aim(signal string) {
 		if m.Group == "RaftNode00" && m.Role == "leader" {
 			c.victim = m.Node
 			c.strike = sync.OnceFunc(func() {
-				if err := exec.Command("sh", "-c", fmt.Sprintf("kill -%s %d", signal, c.brokers[m.Node].Process.Pid)).Run(); err != nil {
+				if err := fault(c); err != nil {
 					c.t.Error(err)
 				}
 			})
@@ -156,6 +155,23 @@ func (c *cluster) aim(signal string) {
 		}
 	}
 	c.t.Fatalf("no leader among %+v", members)
+}
+
+func (c *cluster) kill() error { return c.brokers[c.victim].Process.Kill() }
+
+// cutPower freezes the victim, so that it closes no connection, and drops all packets from its ports, so that the kernel
+// neither accepts connections nor acknowledges data for it.
+func (c *cluster) cutPower() error {
+	node := int(c.victim[1] - '0')
+	script := fmt.Sprintf("kill -STOP %d && ip rule add pref 1 sport %d-%d blackhole", c.brokers[c.victim].Process.Pid, c.port(node, 0), c.port(node+1, 0)-1)
+	if err := exec.Command("sh", "-c", script).Run(); err != nil {
+		return fmt.Errorf("%s: %w", script, err)
+	}
+	_, err := net.DialTimeout("tcp", c.address(node, 5), 200*time.Millisecond)
+	if !os.IsTimeout(err) {
+		return fmt.Errorf("a connection to the node without power did not time out: %v", err)
+	}
+	return nil
 }
 
 // eventually repeats try until it returns nil, or returns its last error after patience.

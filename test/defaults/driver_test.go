@@ -49,11 +49,7 @@ type driver struct {
 
 // startDriver runs a script of the compatibility tests until the test ends, and passes each delivery to deliver.
 func startDriver(t *testing.T, deliver func(delivery), script, client, address string, more ...string) *driver {
-	script = "../../scripts/" + script
-	if out, err := exec.Command(script, client, "build").CombinedOutput(); err != nil {
-		t.Fatalf("%s %s build: %v: %s", script, client, err, out)
-	}
-	cmd := exec.CommandContext(t.Context(), script, append([]string{client, address}, more...)...)
+	cmd := exec.CommandContext(t.Context(), scripts+script, append([]string{client, address}, more...)...)
 	cmd.Env, cmd.Stderr = append(os.Environ(), "JAVA_OPTS=-Dtls.enable=true"), os.Stderr
 	for _, prefix := range []string{"ROCKETMQ", "COMPAT_PUBLISHER", "COMPAT_SUBSCRIBER"} {
 		cmd.Env = append(cmd.Env, prefix+"_ACCESS_KEY="+user, prefix+"_SECRET_KEY="+password)

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"maps"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -26,8 +27,8 @@ type column struct {
 	title        string
 	run          func(*row)
 	pullsMayMiss bool
-	isShared     bool   // each of two gRPC instances must get some messages
-	signal       string // that a leader gets; all rows begin such a column together
+	isShared     bool                 // each of two gRPC instances must get some messages
+	fault        func(*cluster) error // of a leader; all rows begin such a column together
 }
 
 var columns = []column{
@@ -37,8 +38,8 @@ var columns = []column{
 	{title: "reset", run: reset},
 	{title: "scale-out", run: scaleOut},
 	{title: "slow listeners", run: sendJobs, isShared: true},
-	{title: "leader killed", run: sendAcrossAFailOver, signal: "KILL"},
-	{title: "power loss", run: sendAcrossAFailOver, signal: "STOP"}, // like a machine without power, it closes no connection
+	{title: "leader killed", run: sendAcrossAFailOver, fault: (*cluster).kill},
+	{title: "power loss", run: sendAcrossAFailOver, fault: (*cluster).cutPower},
 }
 
 // firstStart owes the consumer group all messages from its first delivery on. The odd queues stay quiet.
@@ -180,6 +181,10 @@ func TestConsumersMissNothing(t *testing.T) {
 	if rows = slices.DeleteFunc(rows, func(r *row) bool { return !wanted.MatchString(r.title) }); len(rows) == 0 {
 		t.Fatalf("no row matches %q", *onlyRows)
 	}
+	if os.Getenv(isolated) == "" {
+		runIsolated(t, rows)
+		return
+	}
 	byName := map[string]*row{}
 	for i, r := range rows {
 		r.name, r.running, r.received, r.deliveries = fmt.Sprint(r.do, i), map[string]func(){}, map[string]arrival{}, map[string]int{}
@@ -211,11 +216,11 @@ func TestConsumersMissNothing(t *testing.T) {
 		}
 		filling.Wait()
 	}
-	firstFault := slices.IndexFunc(columns, func(c column) bool { return c.signal != "" })
+	firstFault := slices.IndexFunc(columns, func(c column) bool { return c.fault != nil })
 	fill(columns[:firstFault])
-	for _, fault := range columns[firstFault:] {
-		c.aim(fault.signal)
-		fill([]column{fault})
+	for _, one := range columns[firstFault:] {
+		c.aim(one.fault)
+		fill([]column{one})
 	}
 
 	text := "| Consumer"
