@@ -38,6 +38,9 @@ func (p *Proxy) complete(ctx context.Context, s *session, settings *pb.Settings)
 	group := p.groups.sure(ctx, subscription.GetGroup().GetName())
 	subscription.Fifo = proto.Bool(group.ConsumeMessageOrderly)
 	subscription.ReceiveBatchSize = proto.Int32(batchMax)
+	if settings.GetClientType() == pb.ClientType_PUSH_CONSUMER && !group.ConsumeMessageOrderly {
+		subscription.ReceiveBatchSize = proto.Int32(prefetchMax)
+	}
 	subscription.LongPollingTimeout = durationpb.New(pollTimeout)
 	if isLite(settings.GetClientType()) { // most clients refuse to subscribe without both
 		subscription.LiteSubscriptionQuota = proto.Int32(int32(topicattr.LiteGroupOf(group.Attributes).Quota))

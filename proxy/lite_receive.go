@@ -56,9 +56,9 @@ func (r *receive) forLiteTopics(brokers []string, named string) error {
 	}
 	r.lite = true
 	// The Go push consumer does not ask for renewals, and goes on with the next message while a failed one waits.
-	pushes := r.push != nil || s.clientType() == pb.ClientType_LITE_PUSH_CONSUMER
+	pushes := r.push != nil
 	h.OnePerMessageGroup = pushes || (s.language == protocol.Go && s.clientType() != pb.ClientType_LITE_SIMPLE_CONSUMER)
-	if r.push != nil {
+	if pushes && r.push.fixedLease == 0 {
 		h.InvisibleTime = renewedLease.Milliseconds() // an early end would break the order
 	}
 	if h.AttemptID == "" {

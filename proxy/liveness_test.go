@@ -8,7 +8,9 @@ import (
 	"time"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/raftmq/raftmq/remoting/protocol"
 	"github.com/raftmq/raftmq/test/grpcapp"
 )
 
@@ -47,6 +49,16 @@ func TestRenewalsBehindABalancerWithAConnectionForEachRequest(t *testing.T) {
 	ask := func(c *pushClient) { c.receive("next", 0, 0) }
 	endStream := func(c *pushClient) { sessionOf(c.context()).leases.renewals.doubtAll() }
 	after := func(d time.Duration) func(*pushClient) { return func(*pushClient) { pass(d) } }
+	cancelAnother := func(c *pushClient) {
+		ctx, cancel := context.WithCancel(c.context())
+		req, done := receiveRequest("other"), make(chan error)
+		req.MessageQueue.Id = 1
+		go func() { done <- c.proxy.ReceiveMessage(req, &answerStream{ctx: ctx}) }()
+		pop := <-c.pops
+		cancel()
+		<-done
+		pop.ReplyCode(protocol.PollingTimeout, "")
+	}
 	type steps []func(*pushClient)
 	for _, tt := range []struct {
 		name    string
@@ -59,6 +71,8 @@ func TestRenewalsBehindABalancerWithAConnectionForEachRequest(t *testing.T) {
 		{"its stream times out while its cache is full", steps{after(10 * time.Second), endStream}, true},
 		{"it asks other proxies in between", steps{after(40 * time.Second), ask}, true},
 		{"its connection to the balancer breaks", steps{endStream, after(time.Second), ask}, false},
+		{"that connection breaks for long", steps{cancelAnother, endStream, after(10 * time.Second), ask}, false},
+		{"that connection breaks later", steps{after(10 * time.Second), cancelAnother, endStream, after(10 * time.Second), ask}, true},
 		{"its receive times out", steps{after(24 * time.Second), ask}, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -117,4 +131,22 @@ func TestADrainedProxyLeavesTheMessagesWithTheirConsumer(t *testing.T) {
 			t.Error("the message of a live consumer is delivered again")
 		}
 	})
+}
+
+func TestAReceiveThatOutlastsItsConsumerGetsNothing(t *testing.T) {
+	for _, push := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			s, req, done := newScript(t), receiveRequest("attempt"), make(chan error)
+			req.AutoRenew, req.InvisibleDuration = push, durationpb.New(time.Minute)
+			a := &answerStream{ctx: s.client(t.Context())}
+			go func() { done <- s.proxy.ReceiveMessage(req, a) }()
+			pop := <-s.pops
+			s.proxy.sessions.end(t.Context(), sessionOf(a.ctx))
+			s.give(pop, 10, 11)
+			if <-done; len(a.got) > 0 {
+				t.Errorf("push %t: the consumer got %v", push, a.got)
+			}
+			isBack(t, s.changed(), 10, 11)
+		})
+	}
 }

@@ -48,6 +48,9 @@ func (p *Proxy) ReceiveMessage(req *pb.ReceiveMessageRequest, stream pb.Messagin
 	ctx, cancel := context.WithDeadline(stream.Context(), r.answerBy)
 	defer cancel()
 	messages, err := take(ctx)
+	if errors.Is(stream.Context().Err(), context.Canceled) {
+		s.leases.renewals.doubtRecent()
+	}
 	if err == nil && !r.lite { // after the answer, which must not wait for a heartbeat
 		defer s.registration.addSubscription(stream.Context(), &pb.SubscriptionEntry{Topic: r.topic, Expression: req.FilterExpression})
 	}

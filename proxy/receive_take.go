@@ -40,6 +40,10 @@ func (r *receive) take(ctx context.Context) ([]received, error) {
 	came := make(chan answer)
 	err := r.session.poll(func() {
 		messages, err := r.pop(ctx)
+		if r.session.hasEnded() { // the client for Node leaves its receives open when it shuts down
+			r.session.leases.giveBack(leasesOf(messages))
+			messages = nil
+		}
 		select {
 		case came <- answer{messages, err}:
 		case <-ctx.Done():
@@ -93,14 +97,21 @@ func (r *receive) decode(resp *remoting.Command) ([]received, error) {
 	if err != nil {
 		return nil, fmt.Errorf("messages from broker %s: %w", r.broker, err)
 	}
-	all := make([]received, len(messages))
+	all, size := make([]received, 0, len(messages)), 0
+	var surplus []lease
 	for i := range messages {
 		l, err := r.leaseFor(&h, &messages[i])
-		if err != nil {
+		switch {
+		case err != nil:
 			return nil, fmt.Errorf("message %d from broker %s: %w", i, r.broker, err)
+		case i >= batchMax && size >= prefetchBytesMax:
+			surplus = append(surplus, l)
+		default:
+			m := r.delivered(&messages[i], l)
+			all, size = append(all, m), size+len(m.message.Body)
 		}
-		all[i] = r.delivered(&messages[i], l)
 	}
+	r.session.leases.giveBack(surplus)
 	return markSuspects(all, resp), nil
 }
 
@@ -124,7 +135,7 @@ func messagesOf(resp *remoting.Command) (messages []message.Message, err error) 
 			return nil, err
 		}
 		if messages == nil {
-			messages = make([]message.Message, 0, min(len(body)/size+1, batchMax))
+			messages = make([]message.Message, 0, min(len(body)/size+1, prefetchMax))
 		}
 		messages, body = append(messages, m), body[size:]
 	}

@@ -1,6 +1,8 @@
 package proxy
 
 import (
+	"bytes"
+	"compress/zlib"
 	"context"
 	"errors"
 	"net"
@@ -137,12 +139,17 @@ func (s *script) decode(h interface{ Decode(protocol.Fields) error }, r *remotin
 
 // give answers a request for messages with those at some offsets of queue 1.
 func (s *script) give(r *remoting.Request, offsets ...int64) {
+	s.giveBody(r, []byte("body"), 0, offsets...)
+}
+
+// giveBody is give for messages with the given body and system flags.
+func (s *script) giveBody(r *remoting.Request, stored []byte, flags int32, offsets ...int64) {
 	h := protocol.PopMessageResponseHeader{PopTime: 1000, InvisibleTime: 60000}
 	h.AddQueue(protocol.MarkTopic, 1, offsets)
 	var body []byte
 	for _, at := range offsets {
 		host := netip.MustParseAddrPort("10.0.0.1:10911")
-		m := &message.Message{Topic: "T", QueueID: 1, Body: []byte("body"), Properties: "UNIQ_KEY\x01id\x02", BornHost: host, StoreHost: host}
+		m := &message.Message{Topic: "T", QueueID: 1, Body: stored, SysFlag: flags, Properties: "UNIQ_KEY\x01id\x02", BornHost: host, StoreHost: host}
 		start := len(body)
 		body = message.AppendStored(body, m)
 		message.StampOffsets(body[start:], offset.Queue(at), 4096)
@@ -243,6 +250,71 @@ func TestReceive(t *testing.T) {
 			t.Errorf("message %v", m)
 		}
 	})
+}
+
+// finishQuickly widens the client's window, as if it had just finished count messages.
+func (s *script) finishQuickly(count int) {
+	w := &sessionOf(s.client(s.t.Context())).leases.renewals.window
+	for now := time.Now(); count > 0; count-- {
+		w.finish(w.deliver(now), now, now)
+	}
+}
+
+func TestOnlyQuickPushConsumersPrefetch(t *testing.T) {
+	for _, c := range []struct {
+		isPush   bool
+		size     int32
+		finished int
+		want     string
+	}{{true, 32, 500, ""}, {true, 100, 500, "100"}, {true, 5000, 500, "256"}, {true, 256, 40, "80"}, {true, 256, 16, ""}, {false, 100, 500, ""}} {
+		synctest.Test(t, func(t *testing.T) {
+			s, req := newScript(t), receiveRequest("attempt")
+			s.finishQuickly(c.finished)
+			req.AutoRenew, req.BatchSize, req.InvisibleDuration = c.isPush, c.size, durationpb.New(time.Minute)
+			done := make(chan error)
+			go func() { done <- s.proxy.ReceiveMessage(req, &answerStream{ctx: s.client(t.Context())}) }()
+			r := <-s.pops
+			most, _ := r.Ext.Get("maxMsgNums") // a broker of release 0.8 refuses more than 32
+			if got, _ := r.Ext.Get(protocol.FieldPrefetch); got != c.want || most != "32" {
+				t.Errorf("%+v: got maxMsgNums %s and prefetch %q", c, most, got)
+			}
+			s.give(r, 10)
+			if err := <-done; err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+// A broker limits the stored bytes of an answer, and the proxy decompresses them.
+func TestPrefetchingEndsWhenTheBodiesGrowLarge(t *testing.T) {
+	var offsets []int64
+	for at := range int64(prefetchMax) {
+		offsets = append(offsets, at)
+	}
+	for size, want := range map[int]int{4 << 10: prefetchMax, 128 << 10: 64, 512 << 10: batchMax} {
+		var stored bytes.Buffer
+		w := zlib.NewWriter(&stored)
+		_, err := w.Write(make([]byte, size))
+		if err = errors.Join(err, w.Close()); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Test(t, func(t *testing.T) {
+			s, req := newScript(t), receiveRequest("attempt")
+			req.BatchSize = prefetchMax
+			s.finishQuickly(prefetchMax)
+			a, done := &answerStream{ctx: s.client(t.Context())}, make(chan error)
+			go func() { done <- s.proxy.ReceiveMessage(req, a) }()
+			s.giveBody(<-s.pops, stored.Bytes(), message.FlagCompressed, offsets...)
+			if err := <-done; err != nil {
+				t.Fatal(err)
+			}
+			if got := len(a.got) - 2; got != want { // the status and the time of delivery are no messages
+				t.Fatalf("bodies of %d bytes: got %d messages, want %d", size, got, want)
+			}
+			isBack(t, s.changed(), offsets[want:]...)
+		})
+	}
 }
 
 // What a client does not get is given back, however it fails to.

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"time"
@@ -29,8 +30,8 @@ const (
 	// renewScan is how often leases are examined, and how long one round may take. Leases that a round does not reach are
 	// still due in the next.
 	renewScan = 5 * time.Second
-	// suspectDelayMax is how long a suspect is postponed at most if its instance already has one. The delays are random,
-	// so that suspects return one by one.
+	// suspectDelayMax is how long a suspect is postponed at most if its instance has no room for it. The delays are
+	// random, so that suspects return one by one.
 	suspectDelayMax = 3 * time.Second
 )
 
@@ -72,12 +73,16 @@ func (k *leaseKeeper) renew() {
 	}
 }
 
+func (of *renewal) wantsRenewal() bool { return of.answer.fixedLease == 0 }
+
 func (k *leaseKeeper) renewDue() {
 	now := time.Now()
 	k.renewals.release(k.renewals.which(func(of *renewal) bool {
-		return now.Sub(of.answer.written) > renewMax || (!of.renewable() && now.Sub(of.renewed) > renewedLease)
+		return now.Sub(of.answer.written) > cmp.Or(of.answer.fixedLease, renewMax) || (!of.renewable() && now.Sub(of.renewed) > renewedLease)
 	})...)
-	due := k.renewals.which(func(of *renewal) bool { return of.renewable() && now.Sub(of.renewed) >= renewEvery })
+	due := k.renewals.which(func(of *renewal) bool {
+		return of.wantsRenewal() && of.renewable() && now.Sub(of.renewed) >= renewEvery
+	})
 	ctx, cancel := context.WithTimeout(context.Background(), renewScan)
 	defer cancel()
 	k.changeAll(ctx, due, leaseChange{lasts: renewedLease, keeps: true}, func(l lease, err error) {
@@ -101,8 +106,8 @@ func (k *leaseKeeper) abandon() {
 	if k.session.liveness.hasExited(k.renewals.all()) {
 		k.reportDeath(giveBackMax) // by then its connections are closed, so its own long polls cannot take the messages
 	}
-	last := k.renewals.all()
-	if k.renewals.release(last...); !k.session.proxy.isStopping() {
+	last := k.renewals.which((*renewal).wantsRenewal)
+	if k.renewals.release(k.renewals.all()...); !k.session.proxy.isStopping() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), leaveMax)

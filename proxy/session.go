@@ -113,6 +113,13 @@ func (s *session) whenLeaving(do func(ctx context.Context)) {
 	}
 }
 
+// hasEnded reports whether the session has begun to leave.
+func (s *session) hasEnded() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.hasLeft
+}
+
 // poll runs a request for messages. It may outlast the client's, and the client.
 func (s *session) poll(ask func()) error {
 	s.mu.Lock()

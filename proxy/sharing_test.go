@@ -78,6 +78,13 @@ func (w *team) offer(count int) {
 	sends.Wait()
 }
 
+// heldByFirst returns how many messages the first instance holds.
+func (w *team) heldByFirst() int {
+	r, err := w.cluster.admin.Admin().Running(w.cluster.sim.Ctx, "g", "worker 0")
+	w.cluster.sim.Must(err)
+	return int(*r.Held)
+}
+
 // startAll waits until no job waits, and checks how long any has waited beside an idle listener.
 func (w *team) startAll(needlessMax time.Duration) {
 	w.cluster.t.Helper()
@@ -135,10 +142,9 @@ func TestNoJobWaitsLongBesideAnIdleListener(t *testing.T) {
 	}{
 		{"a burst of short jobs", each(200 * time.Millisecond), burst(600), 1500 * time.Millisecond},
 		{"a burst of long jobs with listeners to spare", each(time.Minute), burst(40), time.Second},
-		// The last jobs may wait for three others: two fill the window, and each receive may add a message to it.
-		{"instances join during a backlog", each(2 * time.Second), scaleOut, 7 * time.Second},
-		{"instances join during a backlog of long jobs", each(20 * time.Second), scaleOut, 61 * time.Second},
-		{"instances join during a backlog of uneven jobs", uneven, scaleOut, 7 * time.Second},
+		{"instances join during a backlog", each(2 * time.Second), scaleOut, 5 * time.Second},
+		{"instances join during a backlog of long jobs", each(20 * time.Second), scaleOut, 41 * time.Second},
+		{"instances join during a backlog of uneven jobs", uneven, scaleOut, 6 * time.Second},
 		{"an instance has many listeners", each(5 * time.Second), manyListeners, 16 * time.Second},
 		{"an instance has many listeners and uneven jobs", uneven, manyListeners, 6 * time.Second},
 		{"jobs become slow", changeAt(200, 0, 5*time.Second), func(w *team) {
@@ -186,18 +192,52 @@ func TestOperatorsSeeWhatAnInstanceHolds(t *testing.T) {
 	})
 }
 
-// The other jobs take longer than the process survives beside job 0, and there is only one retry.
+// An ordered consumer has a receive for each queue, and all of them see the same room.
+func TestConcurrentReceivesDoNotOverfillAWindow(t *testing.T) {
+	withTeam(t, true, func(int) (time.Duration, bool) { return time.Hour, true }, func(t *testing.T, w *team) {
+		w.offer(100)
+		w.join(defaultListeners)
+		pass(stallMin - time.Second/2)
+		for probes := range 5 {
+			if held := w.heldByFirst(); held != defaultListeners+probes {
+				t.Errorf("after %d probes it holds %d messages", probes, held)
+			}
+			pass(time.Second)
+		}
+	})
+}
+
+func TestJobsRunSideBySideAfterCrashesThatTheyDidNotCause(t *testing.T) {
+	withTeam(t, false, func(int) (time.Duration, bool) { return 30 * time.Second, true }, func(t *testing.T, w *team) {
+		w.cluster.createGroup(false, 16)
+		w.offer(defaultListeners)
+		for range 2 {
+			in := w.join(defaultListeners)
+			pass(5 * time.Second)
+			in.Close()
+			pass(time.Minute)
+		}
+		w.join(defaultListeners)
+		pass(35 * time.Second)
+		if finished := w.Report().Finished[2]; finished != defaultListeners {
+			t.Errorf("%d of %d jobs are finished", finished, defaultListeners)
+		}
+	})
+}
+
+// The other jobs take longer than the process survives beside job 0.
 func TestOnlyTheMessageThatKillsItsConsumersBecomesADeadLetter(t *testing.T) {
-	for _, ordered := range []bool{false, true} {
+	for retries, ordered := range []bool{true, false, true, false} {
 		var kills atomic.Bool
 		work := func(job int) (time.Duration, bool) {
 			kills.CompareAndSwap(false, job == 0)
 			return 3 * time.Second, true
 		}
 		withTeam(t, ordered, work, func(t *testing.T, w *team) {
+			w.cluster.createGroup(ordered, int32(retries))
 			w.offer(12)
 			in := w.join(defaultListeners)
-			for range 400 {
+			for range 500 {
 				if pass(time.Second); kills.Swap(false) {
 					in.Close()
 					in = w.join(defaultListeners)
@@ -211,8 +251,8 @@ func TestOnlyTheMessageThatKillsItsConsumersBecomesADeadLetter(t *testing.T) {
 			req.Group = &pb.Resource{Name: "inspector"}
 			_, dead := receives(t, w.cluster.dial(0), req)
 			isCulprit := slices.EqualFunc(dead, []string{"0"}, func(m *pb.Message, job string) bool { return string(m.Body) == job })
-			if crashes := len(w.instances) - 1; crashes != 4 || finished != 11 || !isCulprit {
-				t.Errorf("ordered %t: %d crashes, %d jobs finished, dead letters %v", ordered, crashes, finished, dead)
+			if crashes := len(w.instances) - 1; crashes != retries+3 || finished != 11 || !isCulprit {
+				t.Errorf("%d retries: %d crashes, %d jobs finished, dead letters %v", retries, crashes, finished, dead)
 			}
 		})
 	}

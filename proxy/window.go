@@ -13,6 +13,9 @@ const (
 	finishedMax = 4096
 	// stallMin is the least time without a finished message after which a full window lets further ones through.
 	stallMin = 3 * time.Second
+	// failingMax is how many unfinished messages in a row an ordered instance is assumed to have failed at, unless its
+	// jobs are known to be quick. If they are slow instead, the last one waits for two others.
+	failingMax = 3 * defaultListeners
 )
 
 // window limits how many messages may wait in the cache of a push consumer, where no other instance can get them.
@@ -29,6 +32,7 @@ type window struct {
 	started   int64 // no message up to this number is waiting
 
 	jobTime    time.Duration // from delivery to finish, for a message that does not wait
+	isQuick    bool          // jobTime is known, and below stallMin
 	finished   []time.Time   // within the horizon, the oldest first
 	progressed time.Time     // when a message was last finished, or delivered with none ahead of it
 	probes     int           // messages that were let through since the window last had room
@@ -61,6 +65,7 @@ func (w *window) finish(t ticket, delivered, now time.Time) {
 	case took < w.jobTime: // a longer time may include a wait, and would let the window feed its own growth
 		w.jobTime -= (w.jobTime - took) / 8
 	}
+	w.isQuick = w.jobTime < stallMin
 	w.pass(t)
 	w.count(now)
 }
@@ -103,13 +108,22 @@ func (w *window) capacity(now time.Time) int {
 	return w.size(now)
 }
 
-// nextProbe returns when a full window lets another message through, if none is finished until then. The instance may
-// have idle listeners all the same. That is likely if it is ordered, because it then keeps the messages that have
-// failed; so it gets one a second, and any other instance ever fewer.
-func (w *window) nextProbe(ordered bool) time.Time {
-	seconds := w.probes
-	if !ordered {
-		seconds *= w.probes
+// nextProbe returns when a full window lets another message through, if none is finished until then, and whether that
+// message counts in probes. The instance may have idle listeners all the same, so it always gets more, but ever fewer.
+//
+// An ordered instance keeps the messages that have failed, which look like slow ones but occupy no listener. So it gets
+// one a second if its jobs are quick, and otherwise until it has failingMax.
+func (w *window) nextProbe(ordered bool) (at time.Time, counts bool) {
+	after := func(stall time.Duration, seconds int) time.Time {
+		return w.progressed.Add(stall + time.Duration(seconds)*time.Second)
 	}
-	return w.progressed.Add(max(2*w.jobTime, stallMin) + time.Duration(seconds)*time.Second)
+	switch {
+	case !ordered:
+		return after(max(2*w.jobTime, stallMin), w.probes*w.probes), true
+	case w.isQuick:
+		return after(stallMin, w.probes), true
+	case w.ahead() < failingMax:
+		return after(stallMin, w.ahead()-defaultListeners), false
+	}
+	return after(max(2*w.jobTime, failingMax*time.Second), w.probes*w.probes), true
 }

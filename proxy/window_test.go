@@ -30,3 +30,67 @@ func TestFailingMessagesDoNotSlowAnotherMessageGroup(t *testing.T) {
 		})
 	}
 }
+
+func TestAnInstanceWithLongJobsLeavesMostOfABacklog(t *testing.T) {
+	for ordered, most := range map[bool]int{false: 2 * defaultListeners, true: 4 * defaultListeners} {
+		withTeam(t, ordered, func(int) (time.Duration, bool) { return 4 * time.Minute, true }, func(t *testing.T, w *team) {
+			w.offer(300)
+			w.join(defaultListeners)
+			for range 10 {
+				pass(59 * time.Second)
+				if held := w.heldByFirst(); held > most {
+					t.Fatalf("ordered %t: it holds %d jobs, want at most %d", ordered, held, most)
+				}
+			}
+		})
+	}
+}
+
+func TestFailingMessagesLetOthersThroughWhateverCameBefore(t *testing.T) {
+	for before, failing := range map[time.Duration]int{0: 100, 5 * time.Minute: 40} {
+		work := func(job int) (time.Duration, bool) {
+			if job == 0 {
+				return before, true
+			}
+			return 0, job > failing
+		}
+		withTeam(t, true, work, func(_ *testing.T, w *team) {
+			w.offer(1)
+			w.join(defaultListeners)
+			pass(before + 5*time.Second)
+			w.offer(failing)
+			pass(time.Second)
+			w.offer(1)
+			w.startAll(stallMin + time.Duration(failing-defaultListeners+2)*time.Second)
+		})
+	}
+}
+
+// Go's lite push consumer chooses its invisibility timeout.
+func TestAPushConsumerWithoutRenewalsHasAWindow(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, c *cluster) {
+		c.createParent()
+		c.bind("g")
+		app := c.dial(0)
+		l := newLiteClient(t, app, "push", pb.ClientType_LITE_PUSH_CONSUMER)
+		l.pushes = false
+		for i := range 2 * defaultListeners {
+			sendLite(t, app, fmt.Sprint(i), fmt.Sprint("m", i))
+			l.subscribe(fmt.Sprint(i))
+		}
+		if held := len(l.receive()) + len(l.receive()); held != defaultListeners {
+			t.Errorf("it holds %d messages, want %d", held, defaultListeners)
+		}
+		for began := time.Now(); time.Since(began) < 2*time.Minute; {
+			for _, m := range l.receive() {
+				if time.Since(began) > time.Minute {
+					l.ack(m)
+				}
+				if m.SystemProperties.GetDeliveryAttempt() == 2 {
+					return
+				}
+			}
+		}
+		t.Error("no message came again after its invisibility timeout")
+	})
+}

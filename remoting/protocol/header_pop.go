@@ -9,14 +9,14 @@ const (
 	InitFromLast  int32 = 1
 )
 
-// FieldPrefetch in a pop allowed a broker of release 0.9 to return more messages than maxMsgNums.
-//
-// Deprecated: Brokers ignore it.
+// FieldPrefetch in a pop is a number above its maxMsgNums. It says that the consumer will soon have finished that many
+// messages, so a raftmq broker may return as many from a backlog whose order does not matter. A pop that has waited
+// gets no more than maxMsgNums. RocketMQ ignores the field.
 const FieldPrefetch = "raftmq.prefetch"
 
-// PrefetchMax was the most messages of one response to a pop with FieldPrefetch.
+// PrefetchMax is the most messages of one response to a pop with FieldPrefetch.
 //
-// Deprecated: A response has at most maxMsgNums messages.
+// A request for more gets that many.
 const PrefetchMax = 256
 
 // PopMessageHeader is the header of code 200050. Source: PopMessageRequestHeader, and a field that is this project's

@@ -36,7 +36,7 @@ type Report struct {
 
 // Join starts an instance with the given number of listeners.
 func (t *Team) Join(o Options, listeners int) (*Client, error) {
-	c, err := NewConsumer(o, Subscription{Group: t.Group, Topic: t.Topic, Ordered: t.Ordered, Push: true, Batch: 32, Backoff: 10 * time.Second})
+	c, err := NewConsumer(o, Subscription{Group: t.Group, Topic: t.Topic, Ordered: t.Ordered, Push: true, Batch: 256, Backoff: 10 * time.Second})
 	if err != nil {
 		return nil, err
 	}

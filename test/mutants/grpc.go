@@ -28,6 +28,11 @@ var grpcMutants = []mutant{
 		pkg: "proxy", test: "TestNoJobWaitsLongBesideAnIdleListener",
 	},
 	{
+		name: "grpc-room-granted-twice", what: "each receive of an ordered push consumer takes the same room in its window",
+		file: "proxy/receive_push.go", is: "if share <= from.granted {", becomes: "if share <= 0 {",
+		pkg: "proxy", test: "TestConcurrentReceivesDoNotOverfillAWindow",
+	},
+	{
 		name: "grpc-suspects-together", what: "the messages beside one that kills its consumers become dead letters too",
 		file: "proxy/receive_take.go", is: "all[i].suspect = true", becomes: "all[i].suspect = false",
 		pkg: "proxy", test: "TestOnlyTheMessageThatKillsItsConsumersBecomesADeadLetter",

@@ -12,9 +12,8 @@ import (
 )
 
 // A push consumer that dies holds many messages, and at most one of them is the cause. So the first deaths cost a
-// message no attempt, and only make it a suspect. A proxy gives an instance one suspect at a time, and from then on
-// each death counts. A message that kills its consumers thus becomes a dead letter, and those beside it keep their
-// attempts.
+// message no attempt, and only make it a suspect. From then on each death counts, and proxies separate the suspects.
+// A message that kills its consumers thus becomes a dead letter, and those beside it do not.
 
 const (
 	// freeDeaths is how many consumers may die with a message before it is a suspect.

@@ -358,7 +358,7 @@ func (lp *longPolls) serveWaiter(req *request) (served bool) {
 
 // serveAgain is serveWaiter for a request that is in no wait queue.
 func (lp *longPolls) serveAgain(req *request) (served bool) {
-	next := &request{rpc: req.rpc, header: req.header, notify: req.notify}
+	next := &request{rpc: req.rpc, header: req.header, notify: req.notify, hasWaited: true}
 	err := lp.auth.Reauthorize(req.rpc)
 	if err == nil {
 		err = lp.validate(next)

@@ -122,7 +122,7 @@ func (h *handler) tryPop(req *request) (handled bool, err error) {
 		return true, nil
 	}
 	b := &batch{request: req, messages: h.State.NonBlocking(), now: h.GroupClock.Now(), retryLane: nameHash(req.topic.Name),
-		grant: grant, remaining: grant.Messages(int(req.header.MaxMsgNums)), started: time.Now()}
+		grant: grant, remaining: grant.Messages(req.messagesMax()), started: time.Now()}
 	err = h.scanQueues(b, queues)
 	grant.Settle(b.messageCount(), len(b.body))
 	found := len(b.body) > 0

@@ -15,7 +15,7 @@ import (
 const (
 	jobTime = 2 * time.Second
 	// needlessWaitMax is how long jobs may wait while a listener is idle. The last ones of a backlog wait in the cache of
-	// a busy instance, for up to three jobs: two fill its window, and each of its receives may add a message.
+	// a busy instance, for up to three jobs: two fill its window, and each broker group may add a message.
 	needlessWaitMax = 3*jobTime + time.Second
 )
 
