@@ -159,8 +159,8 @@ func (c *cluster) aim(fault func(*cluster) error) {
 
 func (c *cluster) kill() error { return c.brokers[c.victim].Process.Kill() }
 
-// cutPower freezes the victim, so that it closes no connection, and drops all packets from its ports, so that the kernel
-// neither accepts connections nor acknowledges data for it.
+// cutPower freezes the victim, so that it closes no connection, and drops all packets from its ports, so that the
+// kernel neither accepts connections nor acknowledges data for it.
 func (c *cluster) cutPower() error {
 	node := int(c.victim[1] - '0')
 	script := fmt.Sprintf("kill -STOP %d && ip rule add pref 1 sport %d-%d blackhole", c.brokers[c.victim].Process.Pid, c.port(node, 0), c.port(node+1, 0)-1)

@@ -14,8 +14,8 @@ const (
 	isolated = "DEFAULTS_ISOLATED"
 	// setUpNetwork adds an interface from which clients derive their ids, makes room for a routing rule ahead of the
 	// one for local addresses, and runs its arguments.
-	setUpNetwork = `ip link set lo up && ip link add lan type bridge && ip addr add 10.0.0.1/24 dev lan && ip link set lan up &&
-		ip rule add pref 2 lookup local && ip rule del pref 0 && exec "$@"`
+	setUpNetwork = `ip link set lo up && ip link add lan type veth peer name peer && ip link set peer up &&
+		ip addr add 10.0.0.1/24 dev lan && ip link set lan up && ip rule add pref 2 lookup local && ip rule del pref 0 && exec "$@"`
 )
 
 // runIsolated builds the programs, which may need downloads, and repeats the test in a network namespace.
