@@ -162,6 +162,20 @@ func (g *testGroup) popLater(i int, ext protocol.Fields) chan []popped {
 	return done
 }
 
+func TestAResetWakesAParkedPop(t *testing.T) {
+	for _, ordered := range []bool{false, true} {
+		three(t, func(t *testing.T, g *testGroup, leader int) {
+			g.send(leader, "T", 0, "", "m", protocol.Success)
+			g.wantPopped("before", g.pop(leader, popFields("g", "T", "order", ordered, "invisibleTime", 600_000)), "m/0")
+			parked, began := g.popLater((leader+1)%3, popFields("g", "T", "order", ordered)), time.Now()
+			g.reset(leader, "map[{RaftNode00 0 T}:0]", "queueId", 0, "offset", 0)
+			if g.wantPopped("after", <-parked, "m/0"); time.Since(began) > 5*time.Second {
+				t.Errorf("ordered %t: it came after %v", ordered, time.Since(began))
+			}
+		})
+	}
+}
+
 func TestPopWaitsForAMessage(t *testing.T) {
 	three(t, func(t *testing.T, g *testGroup, leader int) {
 		follower := (leader + 1) % 3

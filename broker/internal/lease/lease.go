@@ -58,6 +58,8 @@ type Manager struct {
 type Scanner interface {
 	// Settled reports that the leader has ended a lease.
 	Settled(q state.GroupQueue, l state.Lease)
+	// Recheck wakes the pops from topics in which consumer offsets were reset. It is called on the Apply goroutine.
+	Recheck(topics []uint32)
 	// Exclude keeps new pops from the log before end, or from nothing if end is 0. It reports whether no pop in
 	// progress reads there.
 	Exclude(end offset.Physical) bool

@@ -57,7 +57,7 @@ func (h *handler) admit(p *poll) error {
 		pop = hash32(p.header.AttemptID)
 	}
 	p.attempt = attemptOf(p.header.ClientID, pop)
-	if p.deadline = p.rpc.Received.Add(lease.PollTime(p.rpc.Ext)); p.rpc.Deadline.Before(p.deadline) {
+	if p.deadline = rpc.PollEnd(p.rpc.Received, lease.PollTime(p.rpc.Ext)); p.rpc.Deadline.Before(p.deadline) {
 		p.deadline = p.rpc.Deadline
 	}
 	ix, err := h.currentIndex()

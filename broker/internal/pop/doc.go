@@ -20,8 +20,8 @@
 // scan (scan.go) then reserves (queue.go) and reads messages; ordered queues and retry topics are scanned by lane
 // (lanes.go, lanes_scan.go, retry_topic.go). The leases are proposed, and the response follows when they are applied
 // (response.go). A pop that finds nothing is parked (long_polls.go) until a message is appended, settled or released,
-// or a lease expires. Package lease ends and changes leases, with the help of ack.go. Peeks and notifications scan
-// without leasing (peek.go).
+// a lease expires, or an offset is reset. Package lease ends and changes leases, with the help of ack.go. Peeks and
+// notifications scan without leasing (peek.go).
 // A pop that is over quota waits in package quota before it scans (quota.go). Archived messages are fetched in the
 // background (archive.go). The queues of a priority topic are scanned from the highest to the lowest (priority.go).
 // Where the instances of a consumer group have different filters (filters.go), a scan leaves the messages of the other

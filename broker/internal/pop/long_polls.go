@@ -191,10 +191,14 @@ func (lp *longPolls) Appended(advances []state.Advance) {
 		return
 	}
 	for i := range advances {
-		if t := lp.state.TopicByID(advances[i].Queue.Topic); t != nil {
-			for _, wq := range lp.byTopic[t.Name] {
-				lp.wakeLocked(wq)
-			}
+		lp.wakeTopicLocked(advances[i].Queue.Topic)
+	}
+}
+
+func (lp *longPolls) wakeTopicLocked(id uint32) {
+	if t := lp.state.TopicByID(id); t != nil {
+		for _, wq := range lp.byTopic[t.Name] {
+			lp.wakeLocked(wq)
 		}
 	}
 }
