@@ -1,6 +1,10 @@
 package health
 
-import "time"
+import (
+	"time"
+
+	"github.com/raftmq/raftmq/internal/remedy"
+)
 
 // Severity says how urgent a finding is.
 type Severity string
@@ -94,7 +98,8 @@ var (
 	NoLeader = rule("no_leader", Critical, "RaftmqNoLeader",
 		"{group} has no leader, so it accepts no messages.", "An election normally takes seconds. If this lasts, start the missing nodes and check that they can reach each other.")
 	NodeDownNoQuorum = rule("node_down_no_quorum", Critical, "RaftmqNoLeader",
-		"{node} is down, and {group} has lost its majority. Writes have stopped.", "Start {node}, or check its machine and network. If a majority is gone for good, run raftmq raft recover; messages that only they stored are lost.")
+		"{node} is down, and {group} has lost its majority. Writes have stopped.",
+		"Start {node}, or check its machine and network. If a majority is gone for good, run "+remedy.Recover.Step+"; "+remedy.Recover.Loss+".")
 	GroupNotStarted = rule("group_not_started", Critical, "",
 		"{group} has not started since its restore began.", "Wait for the restore to end. If this lasts, check the process logs of its nodes.")
 	Unregistered = rule("unregistered", Critical, "RaftmqNoBrokers",
@@ -115,10 +120,11 @@ var (
 	TierFenced = rule("tier_fenced", Critical, "RaftmqTierFenced",
 		"Another copy of {group} owns its archive. This copy refuses sends.",
 		"Use the other copy. To fail back, stop the producers, let its backup catch up, and run raftmq cluster promote here. "+
-			"With raftmq tier take-over --group {group}, all that the other copy has accepted is lost.")
+			remedy.TakeOverArchive.For("--group {group}").Sentence())
 	TierDamaged = rule("tier_damaged", Critical, "RaftmqTierDamaged",
 		"The archive of {group} has a damaged or missing object. Consumers that need its messages cannot go on.",
-		"The leader uploads it again if its log has them. Otherwise put the object back and run raftmq tier verify --group {group}, or give its messages up with raftmq tier skip.")
+		"The leader uploads it again if its log has them. Otherwise put the object back and run raftmq tier verify --group {group}. "+
+			remedy.SkipObject.Sentence())
 
 	NodeDown = rule("node_down", Warning, "RaftmqNodeDown",
 		"{node} is down. One more failure stops writes to {group}.", startNode)
@@ -140,7 +146,7 @@ var (
 		"{node} is running, but has no Raft contact with the leader of {group}, so it does not replicate.",
 		"Check its process log, that it has the same Raft secret and certificates as the others, and that they reach each other's Raft ports.")
 	CredentialsDiffer = rule("credentials_differ", Warning, "RaftmqCredentialsDiffer",
-		"The Raft secret or the certificates of {node} do not match those of {nodes}. New connections fail, so the next failure can stop writes to {group}.",
+		"The secrets or the certificates of {node} do not match those of {nodes}. New connections fail, so the next failure can stop writes to {group}.",
 		"Give all nodes the current secret and certificate files, and reload them, before you restart any.")
 	MemberStuck = rule("member_stuck", Warning, "RaftmqMemberStuck",
 		"{node} answers heartbeats but does not accept log entries of {group}.", "Check its disk, then its process log.")
@@ -192,7 +198,8 @@ var (
 		"The retirement of {group} waits to begin.", "Watch it with raftmq cluster retire-group {group}, or add --cancel.")
 	TierNotConfigured = rule("tier_not_configured", Warning, "RaftmqTierMisconfigured",
 		"{group} uses an object store, but {node} has none configured. As the leader it would neither archive nor read archived messages.",
-		"Give all nodes the same tier block and release. If you remove the block from all nodes and run raftmq tier off --discard --group {group}, messages that only the archive has are lost.")
+		"Give all nodes the same tier block and release. If you remove the block from all nodes and run "+
+			remedy.DiscardArchive.Step+" --group {group}, "+remedy.DiscardArchive.Loss+".")
 	TierMisplaced = rule("tier_misplaced", Warning, "RaftmqTierMisconfigured",
 		"The archive of {group} is not in the bucket and prefix that {node} uses.", "Correct the tier block of {node}, or copy the archive there.")
 	TierFailing = rule("tier_failing", Warning, "RaftmqTierFailing",
@@ -212,7 +219,7 @@ var (
 	LogHeld = rule("log_held", Warning, "RaftmqLogHeld",
 		"Disk space is running out, and the oldest log of {group} is kept for {holder}.", "If this lasts, remove the cause or add disk space.")
 	DiskLow = rule("disk_low", Warning, "RaftmqDiskLow",
-		"The disk of {node} is nearly full, with {free_bytes} free. Sends are refused below store.disk_reserve.", freeDisk)
+		"The disk of {node} is nearly full, with {free_bytes} free. Sends are refused below store.disk_reserve plus the room for freeing space.", freeDisk)
 	DiskFilling = rule("disk_filling", Warning, "RaftmqDiskFilling",
 		"At the current rate, the disk of {node} will be full in {seconds_left}. {cost}", freeDisk)
 	DiskAtLimit = rule("disk_at_limit", Warning, "RaftmqDiskFilling",

@@ -352,7 +352,7 @@ func TestAGroupThatIsGoneIsRetiredByForce(t *testing.T) {
 		r.Force = true
 		c.refused(retire(c.ctx, r), "only a super user may retire")
 		r = newRetirer(root, "g2")
-		c.refused(retire(c.ctx, r), "add --force")
+		c.refused(retire(c.ctx, r), "retire-group --force")
 		r.Force = true
 		c.must(retire(c.ctx, r))
 		c.wantRetired(root, g2)

@@ -8,6 +8,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/remedy"
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -24,18 +25,18 @@ func (a *topicAdmin) validateOrder(old, wanted *state.Topic) error {
 	if !keyed && topics.OrderlyConsumer(a.State, old, subscribers, a.groupClock.Now()) == "" {
 		return nil
 	}
-	remedy := "wait until they are consumed, or delete them with raftmq topic trim"
+	advice := remedy.Advise("wait until they are consumed", remedy.Trim)
 	if len(subscribers) > 0 {
 		behind := slices.Sorted(maps.Keys(a.backlog.Lag(old, subscribers, topics.Ends(a.State, old))))
 		if len(behind) == 0 {
 			return nil
 		}
-		remedy = "wait until consumer group " + behind[0] + " has no lag"
+		advice = "wait until consumer group " + behind[0] + " has no lag"
 	} else if !topics.HasMessages(a.State, old) {
 		return nil
 	}
 	return rpc.Refuse(rpc.ErrBadParameter, "attribute [%s] of topic %s cannot be changed now: %s; stop the producers and %s",
-		attribute, old.Name, topicattr.RemarkOvertakes, remedy)
+		attribute, old.Name, topicattr.RemarkOvertakes, advice)
 }
 
 // attributeThatMovesKeys returns an attribute whose change gives keys another queue or message group, or "".

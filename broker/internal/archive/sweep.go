@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/remedy"
 	"github.com/raftmq/raftmq/internal/tier"
 	"github.com/raftmq/raftmq/internal/tier/backup"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -47,7 +48,8 @@ func (c *cleaner) checkCurrent(ctx context.Context) error {
 	if err := c.propose(ctx, state.AppendPutTier(nil, readOnly, 0)); err != nil {
 		return err
 	}
-	c.Logger.Error("archive made read-only: it is ahead of this broker group, which runs on an old copy of its disks; stop this copy; with raftmq tier take-over, the newer messages in the archive are lost",
+	c.Logger.Error("archive made read-only: it is ahead of this broker group, which runs on an old copy of its disks; "+
+		remedy.Advise("stop this copy", remedy.TakeOverArchive),
 		"archive", archive.Name, "archived", uint64(newest), "known", uint64(archive.Boundary))
 	return errStale
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/identity"
+	"github.com/raftmq/raftmq/internal/remedy"
 )
 
 var errDiverged = &Error{Diverged, "the catalog has lost changes or has moved, and needs this broker group's copy"}
@@ -57,8 +58,8 @@ func (s *Server) checkCluster(req *Request) error {
 	}
 	switch {
 	case req.Detached && !belongsToCopy():
-		return unavailable("broker group %s was restored as a copy, and is no part of cluster %s; "+
-			"begin its cluster file with a broker group of the copy, or restore it with --take-over to replace the original, whose newer messages are then lost", req.Group, cluster.ID)
+		return unavailable("broker group %s was restored as a copy, and is no part of cluster %s; %s", req.Group, cluster.ID,
+			remedy.Advise("begin its cluster file with a broker group of the copy, or restore it again", remedy.ReplaceOriginal))
 	case !req.Detached && req.Cluster != "" && req.Cluster != cluster.ID:
 		return unavailable("broker group %s belongs to cluster %s, but the catalog in %s to cluster %s; "+
 			"correct the cluster file, or merge them with raftmq cluster adopt", req.Group, req.Cluster, s.group, cluster.ID)

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/raftmq/raftmq/internal/nodes/layout"
+	"github.com/raftmq/raftmq/internal/remedy"
 )
 
 func notReady(format string, args ...any) error {
@@ -127,7 +128,8 @@ func newestLayout(own *layout.Report, o *layout.Observed) (*layout.Layout, error
 func CheckNotBehind(l *layout.Layout, reports ...*layout.Report) error {
 	for _, r := range reports {
 		if l != nil && r.ID == l.ID && r.Version > l.Version {
-			return fmt.Errorf("the catalog has lost changes of the layout that node %s has; run raftmq raft recover on the catalog group, which loses what only its other members have stored, and then raftmq cluster adopt", r.Node)
+			return fmt.Errorf("the catalog has lost changes of the layout that node %s has; %s", r.Node,
+				remedy.Advise("take a backup, recover the catalog group, and then run raftmq cluster adopt", remedy.Recover))
 		}
 	}
 	return nil

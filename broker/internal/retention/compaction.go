@@ -8,6 +8,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/remedy"
 	"github.com/raftmq/raftmq/raftlog"
 )
 
@@ -76,7 +77,8 @@ func (t *Cleaner) compact(ctx context.Context, limits Limits, v LogView, due boo
 // warnOfSurvivors logs, once until compaction succeeds again, that retention cannot free the disk.
 func (t *Cleaner) warnOfSurvivors(v *LogView, kept int64) {
 	if !t.warnedSurvivors {
-		t.logger.Warn("old log not removed: the disk is too full for the messages that compacted topics keep; add space, or delete a topic with its messages",
+		t.logger.Warn("old log not removed: the disk is too full for the messages that compacted topics keep; "+
+			remedy.Advise("add space", remedy.DeleteTopic),
 			"keptBytes", kept, "log", int64(v.next-v.first))
 	}
 	t.warnedSurvivors = true

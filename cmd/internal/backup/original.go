@@ -16,6 +16,7 @@ import (
 	"github.com/raftmq/raftmq/internal/identity"
 	"github.com/raftmq/raftmq/internal/machine"
 	"github.com/raftmq/raftmq/internal/nodes/nodefile"
+	"github.com/raftmq/raftmq/internal/remedy"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/raftlog"
 )
@@ -95,8 +96,8 @@ func (o *restoreCommand) checkEnded(ctx context.Context, c *config.Config, g *co
 const writesToBucket = "it has just written to the bucket"
 
 func stillRuns(group, sign, alternative string) error {
-	return command.Usagef("the restore would replace broker group %s, which is running: %s. Nothing was changed\n"+
-		"to replace it, stop it or add --take-over, and what it has accepted since the backup is lost; %s", command.Plain(group), command.Readable(sign), alternative)
+	return command.Usagef("the restore would replace broker group %s, which is running: %s. Nothing was changed\n%s",
+		command.Plain(group), command.Readable(sign), remedy.Advise(alternative, remedy.ReplaceOriginal.For("or after you stop the original")))
 }
 
 // signOfLife asks NameServers and members at the same time, and returns what shows that a broker group runs, or "".

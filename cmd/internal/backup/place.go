@@ -14,6 +14,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/internal/nodes/layout"
+	"github.com/raftmq/raftmq/internal/remedy"
 	"github.com/raftmq/raftmq/internal/shell"
 )
 
@@ -91,7 +92,8 @@ func (o *restoreCommand) checkMoved(cmd *cobra.Command, c *config.Config, g *con
 	nodes := command.Readable(strings.Join(slices.Sorted(maps.Keys(from.members)), ", "))
 	text := fmt.Sprintf("%s ran on %s, and not on %s. If those nodes still have their directories, restore it there", g.Name, nodes, first)
 	if !o.takeOver && !o.bucket.on && slices.ContainsFunc(g.Peers, func(p config.Peer) bool { return from.members[p.ID] == p.Raft }) {
-		return command.Usagef("%s. Nothing was changed\nif all nodes start with empty data directories, add --take-over", text)
+		return command.Usagef("%s. Nothing was changed\nif all nodes start with empty data directories, add %s; %s", text,
+			remedy.ReplaceOriginal.Step, remedy.ReplaceOriginal.Loss)
 	}
 	fmt.Fprintln(cmd.ErrOrStderr(), text)
 	return nil

@@ -17,6 +17,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/invocation"
 	"github.com/raftmq/raftmq/cmd/internal/node/founding"
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/internal/remedy"
 	"github.com/raftmq/raftmq/internal/restore"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/raftlog"
@@ -209,8 +210,8 @@ func (o *restoreCommand) checkTakeOver(c *config.Config, file, archive string) e
 	case o.takeOver && cannotTakeOver:
 		return command.Usagef("--take-over needs a cluster file with a tier block that lacks rehearsal = true. Nothing was changed")
 	case archive != "" && writes && !o.takeOver:
-		return command.Usagef("%s would take over archive %s; the original broker group could then no longer archive, and its disks would fill. Nothing was changed\n"+
-			"for a test, set rehearsal = true in the tier block; to replace the original, add --take-over, and what it has accepted since the backup is lost", file, command.Plain(archive))
+		return command.Usagef("%s would take over archive %s; the original broker group could then no longer archive, and its disks would fill. Nothing was changed\n%s",
+			file, command.Plain(archive), remedy.Advise("for a test, set rehearsal = true in the tier block", remedy.ReplaceOriginal))
 	}
 	return nil
 }

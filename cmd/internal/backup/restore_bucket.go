@@ -19,6 +19,7 @@ import (
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/internal/machine"
 	"github.com/raftmq/raftmq/internal/objectstore"
+	"github.com/raftmq/raftmq/internal/remedy"
 	"github.com/raftmq/raftmq/internal/restore"
 	"github.com/raftmq/raftmq/internal/tier"
 	bucket "github.com/raftmq/raftmq/internal/tier/backup"
@@ -341,7 +342,7 @@ func (o *restoreCommand) printNextSteps(cmd *cobra.Command, c *config.Config, re
 
 func warnOfLeftOut(cmd *cobra.Command, groups []string) {
 	for _, name := range groups {
-		fmt.Fprintf(cmd.ErrOrStderr(), "%s was left out; to give up its messages and go on without it, run raftmq cluster retire-group %[1]s --force\n"+
-			"that also deletes its archive and its backup from the bucket, after tier.delete_delay\n", name)
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s was left out; %s\nthat also deletes its archive and its backup from the bucket, after tier.delete_delay\n",
+			name, remedy.Advise("restore it too, or retire it", remedy.ForceRetirement.For(name)))
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftmq/raftmq/internal/remedy"
 	"github.com/raftmq/raftmq/internal/units"
 )
 
@@ -16,7 +17,7 @@ type CopyLimits struct {
 }
 
 // SpaceHint follows a refusal for lack of disk space.
-const SpaceHint = "add disk space or shorten a retention first; with --ignore-space, full disks delete messages or refuse sends"
+var SpaceHint = remedy.Advise("add disk space first", remedy.ShortenRetention, remedy.IgnoreSpace)
 
 // Add adds --rate and --ignore-space.
 func (c *CopyLimits) Add(cmd *cobra.Command) {

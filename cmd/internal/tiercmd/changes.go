@@ -12,6 +12,7 @@ import (
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/console"
+	"github.com/raftmq/raftmq/internal/remedy"
 	"github.com/raftmq/raftmq/internal/when"
 )
 
@@ -155,7 +156,7 @@ This copy does not get the messages that the other has accepted. To fail back wi
 			if err != nil {
 				return err
 			}
-			fmt.Fprintln(cmd.ErrOrStderr(), "All messages that only another copy has accepted will be lost. To fail back with them, use raftmq cluster promote instead.")
+			fmt.Fprintln(cmd.ErrOrStderr(), "To fail back with all messages, use raftmq cluster promote instead.", remedy.TakeOverArchive.Sentence())
 			question := fmt.Sprintf("The state of %s is %s. Take over archive %s, and fence any other copy of the broker group?", g.Group, g.State, g.Archive)
 			if err := c.confirmed(cmd, g.Group, question, func(ctx context.Context, leader console.Client) error {
 				return console.TierClient(leader).TakeOverArchive(ctx, g.Group)

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/console"
+	"github.com/raftmq/raftmq/internal/remedy"
 	"github.com/raftmq/raftmq/internal/when"
 )
 
@@ -94,7 +95,8 @@ func (v *verifier) run(cmd *cobra.Command) (err error) {
 	}
 	switch {
 	case slices.ContainsFunc(results, func(r verifyResult) bool { return len(r.Damaged) > r.Repairing }):
-		return errors.Join(append(failures, command.Unhealthyf("objects are damaged or missing; put them back, or give each up with: raftmq tier skip OBJECT"))...)
+		return errors.Join(append(failures, command.Unhealthyf("objects are damaged or missing; %s",
+			remedy.Advise("put them back", remedy.SkipObject.For("OBJECT"))))...)
 	case slices.ContainsFunc(results, func(r verifyResult) bool { return r.Repairing > 0 }):
 		return errors.Join(append(failures, command.Unhealthyf("objects are damaged or missing, and are being uploaded again; repeat the check later"))...)
 	case !slices.ContainsFunc(results, func(r verifyResult) bool { return r.Status != stateOff }):

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/remedy"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -86,7 +87,7 @@ func (r *Retirer) Check(ctx context.Context) error {
 	case s.leaders[r.Group] == "" && r.Force:
 		return nil
 	case s.leaders[r.Group] == "":
-		return refuse("no broker group %s is registered; start it, or add --force if it is gone for good, which gives up its messages", r.Group)
+		return refuse("no broker group %s is registered; %s", r.Group, remedy.Advise("start it, unless it is gone for good", remedy.ForceRetirement.For(r.Group)))
 	case s.status[r.Group] == nil || !isActive(s.status[r.Group]):
 		return s.require(r.Group)
 	}
@@ -240,8 +241,8 @@ func (r *retiring) observe(state string) error {
 func (r *retiring) awaitEmpty(h *Holdings) error {
 	if h.KeptFor > r.Patience {
 		r.emptySince = time.Time{}
-		const format = "%s\nthey stay readable while %s runs; wait until they have expired, or add --discard-history to give them up"
-		return longWait{fmt.Errorf(format, strings.Join(h.Remaining, "\n"), r.Group)}
+		advice := remedy.Advise("wait until they have expired", remedy.DiscardHistory)
+		return longWait{fmt.Errorf("%s\nthey stay readable while %s runs; %s", strings.Join(h.Remaining, "\n"), r.Group, advice)}
 	}
 	if len(h.Remaining) > 0 {
 		r.emptySince = time.Time{}

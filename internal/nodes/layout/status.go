@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/raftmq/raftmq/internal/remedy"
 )
 
 // Status is the response to a Command.
@@ -128,7 +130,7 @@ func Describe(l *Layout, o *Observed) *Status {
 			m.BytesLeft = o.bytesLeft(g, m.To)
 		}
 		if o.isLost(g) {
-			m.Blocked, m.Waiting = true, noLeader+"; start its members; if they are gone for good, raftmq raft recover loses its newest messages, and raftmq cluster retire-group --force all of them"
+			m.Blocked, m.Waiting = true, noLeader+"; "+remedy.Advise("start its members, unless they are gone for good", remedy.Recover, remedy.ForceRetirement)
 		}
 	}
 	return s
