@@ -237,6 +237,8 @@ type Usage struct {
 	DiskTotal   int64           `json:"disk_total_bytes"` // 0 if unknown
 	DiskFree    int64           `json:"disk_free_bytes"`
 	DiskReserve int64           `json:"disk_reserve_bytes"` // sends are refused when less is free
+	// DiskSetAside is what sends must leave free besides the reserve, so that old log can be removed.
+	DiskSetAside int64 `json:"disk_set_aside_bytes,omitempty"`
 
 	Outlook   DiskOutlook `json:"disk_outlook,omitzero"` // zero if unknown
 	LogHolder LogHolder   `json:"log_holder,omitzero"`
@@ -261,7 +263,7 @@ func (s *Sampler) Usage() (u Usage, ok bool) {
 	}
 	raft := m.node.Status()
 	u = Usage{Started: m.started, Connections: m.clients.Count(), LogBytes: int64(raft.NextPosition - raft.FirstPosition),
-		DiskReserve: m.options.Raft.ReserveBytes}
+		DiskReserve: m.options.Raft.ReserveBytes, DiskSetAside: m.node.SetAsideBytes()}
 	u.MessagesIn, u.MessagesOut = m.metrics.Totals()
 	m.metrics.EachSendBucket(func(seconds float64, count int64) {
 		u.SendLatency = append(u.SendLatency, LatencyBucket{seconds, count})

@@ -33,6 +33,8 @@ type Status struct {
 	LogHolder           LogHolder
 	Leaving             bool        // the member is withdrawn or about to stop: it serves the clients that it has, and wants no new ones
 	Operations          []Operation // of the cluster, in the catalog group
+	// CredentialErrors has, by address, the NameServers and catalog members that refuse this member's credentials.
+	CredentialErrors map[string]string
 }
 
 // Operation is a resize or a retirement that is in progress, or has failed within the last hour.
@@ -68,7 +70,7 @@ func (b *Broker) Status() Status {
 	}
 	s.Recovered, s.Serving = true, m.isServing()
 	s.Leaving = m.node.Declines() || b.dispatcher.Draining.Load()
-	s.Catalog = CatalogStatus(m.catalog.Status())
+	s.Catalog, s.CredentialErrors = CatalogStatus(m.catalog.Status()), m.credentialErrors()
 	if s.Catalog.Problem != "" && m.auth.CheckCurrent(nil, false) != nil {
 		s.Catalog.Problem += "; clients are now refused, unless you raise admin.stale_users_max and reload"
 	}

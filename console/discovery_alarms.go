@@ -112,7 +112,7 @@ func (c *Nodes) facts(group string) health.Group {
 		facts := health.Member{
 			Node: m.Node, Serving: m.Serving, Drained: m.Drained, Separate: m.Role == "leader" && !c.InGroup(group, m.ID), NameServers: m.NameServers,
 			DiskFull: m.Disk, Damage: m.Damage, Failure: m.Failure, Stalled: time.Duration(m.StalledMS) * time.Millisecond,
-			DiskTotal: m.DiskTotal, DiskFree: m.DiskFree, DiskReserve: m.DiskReserve,
+			DiskTotal: m.DiskTotal, DiskFree: m.DiskFree, DiskReserve: m.DiskReserve, DiskSetAside: m.DiskSetAside,
 			Catalog: health.Catalog{
 				Joining: m.Catalog == "joining", Following: m.Catalog == "following", Problem: m.CatalogProblem,
 				Failing: time.Duration(m.CatalogFailingMS) * time.Millisecond,

@@ -234,7 +234,7 @@ func checkDisks(status broker.Status, recorder *history.Recorder, limits health.
 			continue
 		}
 		d := health.Disk{Node: node, Free: u.DiskFree, Reserve: u.DiskReserve, FreeMin: u.Outlook.FreeMin, Room: u.Outlook.Room, Deletes: u.Outlook.Deletes}
-		d.RetentionFits = time.Duration(u.RetentionFitsSeconds) * time.Second
+		d.SetAside, d.RetentionFits = u.DiskSetAside, time.Duration(u.RetentionFitsSeconds)*time.Second
 		d.History, d.Step = recorder.DiskFree(node, limits.DiskWindow, now)
 		if u.Outlook != (broker.DiskOutlook{}) {
 			d.Held = func(window time.Duration) ([]float64, time.Duration) { return recorder.DiskHeld(node, window, now) }

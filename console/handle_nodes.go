@@ -54,7 +54,7 @@ func (h *nodeHandler) getProcess(w http.ResponseWriter, _ *http.Request) {
 			v.Role = "stopped"
 		}
 		if u := h.recorders[v.Group].Nodes()[v.Node]; u.DiskTotal > 0 { // sampled, so that this route does not wait for a disk that hangs
-			v.DiskTotal, v.DiskFree, v.DiskReserve = u.DiskTotal, u.DiskFree, u.DiskReserve
+			v.DiskTotal, v.DiskFree, v.DiskReserve, v.DiskSetAside = u.DiskTotal, u.DiskFree, u.DiskReserve, u.DiskSetAside
 		}
 		if b, can := current(m).(inspectable); can {
 			if i := b.Inspector(); i != nil {

@@ -1,10 +1,10 @@
 package console
 
 import (
+	"maps"
 	"time"
 
 	"github.com/raftmq/raftmq/broker"
-	"github.com/raftmq/raftmq/raftlog"
 )
 
 // Process is the answer of GET /v1/cluster: what runs in one process.
@@ -71,6 +71,8 @@ type MemberView struct {
 	DiskTotal   int64 `json:"disk_total_bytes,omitempty"`
 	DiskFree    int64 `json:"disk_free_bytes,omitempty"`
 	DiskReserve int64 `json:"disk_reserve_bytes,omitempty"`
+	// DiskSetAside is what sends must leave free besides the reserve.
+	DiskSetAside int64 `json:"disk_set_aside_bytes,omitempty"`
 	// LogHolder is what keeps the oldest part of the log. Only the leader has it.
 	LogHolder broker.LogHolder `json:"log_holder,omitzero"`
 	// Catalog is "joining" while a new broker group waits for the cluster catalog, "following" once it has a copy, and otherwise empty.
@@ -92,7 +94,7 @@ type MemberView struct {
 	Machine string `json:"machine,omitempty"`
 	Zone    string `json:"zone,omitempty"`
 
-	CredentialErrors map[string]string `json:"credential_errors,omitempty"` // by node, the secret or certificate that would make a new connection to it fail
+	CredentialErrors map[string]string `json:"credential_errors,omitempty"` // by node or address, why a new connection to it would fail
 }
 
 // Scrub is what the background check of the sealed segments has done since the start.
@@ -181,9 +183,10 @@ type Failure struct {
 	Sentence *Sentence `json:"sentence,omitempty"`
 }
 
-// credentialErrors returns nil if there are none.
-func credentialErrors(members []raftlog.Member) (byNode map[string]string) {
-	for _, m := range members {
+// credentialErrors has those of the broker group by node, and all others by address.
+func credentialErrors(s *broker.Status) map[string]string {
+	byNode := maps.Clone(s.CredentialErrors)
+	for _, m := range s.Raft.Members {
 		if m.CredentialsError == "" {
 			continue
 		}
@@ -208,7 +211,7 @@ func viewMember(s broker.Status) MemberView {
 		CatalogRevision: s.Catalog.Revision, CatalogProblem: s.Catalog.Problem, CatalogFailingMS: s.Catalog.Failing.Milliseconds(),
 		ClusterID:      s.Catalog.Cluster,
 		ResizingTopics: s.ResizingTopics, Retirement: s.Retirement, RetiredGroups: s.RetiredGroups,
-		Tier: viewTier(s.Tier), LogHolder: s.LogHolder, Operations: s.Operations, CredentialErrors: credentialErrors(r.Members),
+		Tier: viewTier(s.Tier), LogHolder: s.LogHolder, Operations: s.Operations, CredentialErrors: credentialErrors(&s),
 	}
 	if s.Catalog.Joining {
 		v.Catalog = "joining"

@@ -129,6 +129,19 @@ func (n *Node) SetAside(needs diskspace.Needs) {
 	a.needs, a.setAside = needs, needs.Claim(a.group.Tightest(needs.Left).Report)
 }
 
+// SetAsideBytes returns the free space above the reserve that sends must leave on this member's disk, for all groups
+// on it. It does no I/O.
+func (n *Node) SetAsideBytes() int64 {
+	a := n.admission
+	note, _ := n.space.leaderNote()
+	if in := a.running(); in != nil && in.leads() {
+		a.mu.Lock()
+		note.SetAside = a.needs.Total() // the note has only what exists of it
+		a.mu.Unlock()
+	}
+	return n.space.last.Load().Promised + note.SetAside
+}
+
 // AwaitDiskReports returns when this new leader knows whether a majority has room, after at most reportsWait, or when
 // ctx ends. The requests that have waited for a leader would otherwise be admitted without regard to the followers.
 func (n *Node) AwaitDiskReports(ctx context.Context) {

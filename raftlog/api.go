@@ -137,6 +137,15 @@ func (n *Node) DialGuest(ctx context.Context, addr, group string, secret []byte)
 	return n.net.DialGuest(ctx, addr, group, secret)
 }
 
+// TryAsGuest names the members for which DialGuest may be needed. They are tried when a secret or certificate of this
+// member changes, and once a minute. hosts must not block.
+func (n *Node) TryAsGuest(hosts func() (group string, addresses []string, secret []byte)) {
+	n.net.TryAsGuest(hosts)
+}
+
+// GuestErrors returns, by address, which secret or certificate has made the last of those tries fail.
+func (n *Node) GuestErrors() map[string]string { return n.net.HostErrors() }
+
 // DialGuest is Node.DialGuest for a process that has no member. It uses Group, Secret, Secrets, Dial and Level of o.
 func DialGuest(ctx context.Context, addr string, o Options) (net.Conn, error) {
 	o.EnsureDefaults()

@@ -24,8 +24,8 @@ import (
 // message, whatever copies of earlier ones are left. So Apply refuses no retain for these copies: as with any unread
 // message, the leader decides, by [State.LocalPosition].
 //
-// From LevelProgress on, delay-level and half messages are carried too. Only open transactions are, so the queue of half
-// messages does have holes, and a retain takes no other copies from it than those that it removes.
+// From LevelProgress on, delay-level and half messages are carried too. Only open transactions are, so the queue of
+// half messages does have holes, and a retain takes only the copies from it that it removes.
 
 const (
 	kindCarryMessage Kind  = 95

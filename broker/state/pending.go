@@ -10,8 +10,8 @@ import (
 )
 
 // Which part of the local log the pending messages need. From LevelProgress on, delay-level and half messages may have
-// been carried forward (carried.go), so their positions need not ascend. Their queues are never renumbered: ordinals and
-// queue offsets are the same.
+// been carried forward (carried.go), so their positions need not ascend. Their queues are never renumbered: ordinals
+// and queue offsets are the same.
 
 // PendingQueue is a queue of delay-level, scheduled or half messages. Its queries never read the archive. They must not
 // run while messages are carried forward or log is removed.

@@ -64,7 +64,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          description: Consumers that need its messages cannot go on. The leader uploads it again if its log has them. Otherwise put the object back and run raftmq tier verify --group {{ $labels.broker_group }}, or give its messages up with raftmq tier skip.
+          description: Consumers that need its messages cannot go on. The leader uploads it again if its log has them. Otherwise put the object back and run raftmq tier verify --group {{ $labels.broker_group }}. With raftmq tier skip, the object's messages are lost.
           summary: The archive of broker group {{ $labels.broker_group }} has a damaged or missing object
       - alert: RaftmqNodeDown
         expr: up{job="raftmq"} == 0
@@ -203,15 +203,15 @@ groups:
           description: Every acknowledgement waits for an fsync on a majority. Check what else is using the disk.
           summary: The p99 fsync latency of {{ $labels.node }} is above 50 ms
       - alert: RaftmqDiskLow
-        expr: raftmq_disk_free_bytes < 2 * raftmq_disk_reserve_bytes
+        expr: (raftmq_disk_free_bytes - raftmq_disk_set_aside_bytes or raftmq_disk_free_bytes) < 2 * raftmq_disk_reserve_bytes
         for: 5m
         labels:
           severity: warning
         annotations:
-          description: Sends are refused when less than store.disk_reserve is free. Free disk space, or let the consumers catch up. If you lower store.retention instead, older messages are lost, even unread ones.
+          description: Sends are refused when only store.disk_reserve and the room for freeing space are left. Free disk space, or let the consumers catch up. If you lower store.retention instead, older messages are lost, even unread ones.
           summary: The disk of {{ $labels.node }} is nearly full
       - alert: RaftmqDiskFilling
-        expr: (raftmq_disk_room_bytes == 0 or (raftmq_disk_room_bytes / (deriv(raftmq_disk_held_bytes[5m]) > 0) < 1800 and raftmq_disk_held_bytes offset 150s) or (raftmq_disk_room_bytes / (deriv(raftmq_disk_held_bytes[1h]) > 0) < 21600 and raftmq_disk_held_bytes offset 1800s) or (clamp_min(((raftmq_disk_free_min_bytes or raftmq_disk_reserve_bytes) - raftmq_disk_free_bytes) / deriv(raftmq_disk_free_bytes[1h]), 0) and predict_linear(raftmq_disk_free_bytes[1h], 21600) < raftmq_disk_reserve_bytes and raftmq_disk_free_bytes offset 30m unless raftmq_disk_free_bytes < 2 * raftmq_disk_reserve_bytes)) unless raftmq_disk_full > 0
+        expr: (raftmq_disk_room_bytes == 0 or (raftmq_disk_room_bytes / (deriv(raftmq_disk_held_bytes[5m]) > 0) < 1800 and raftmq_disk_held_bytes offset 150s) or (raftmq_disk_room_bytes / (deriv(raftmq_disk_held_bytes[1h]) > 0) < 21600 and raftmq_disk_held_bytes offset 1800s) or (clamp_min(((raftmq_disk_free_min_bytes or raftmq_disk_reserve_bytes) - raftmq_disk_free_bytes) / deriv(raftmq_disk_free_bytes[1h]), 0) and predict_linear(raftmq_disk_free_bytes[1h], 21600) < raftmq_disk_reserve_bytes and raftmq_disk_free_bytes offset 30m unless (raftmq_disk_free_bytes - raftmq_disk_set_aside_bytes or raftmq_disk_free_bytes) < 2 * raftmq_disk_reserve_bytes)) unless raftmq_disk_full > 0
         for: 5m
         labels:
           severity: warning

@@ -8,7 +8,8 @@ import (
 )
 
 // checkCredentials names the members that could not connect again. Of two that disagree, it blames the one that
-// disagrees with more members.
+// disagrees with more members. Servers outside the broker group count only if its members agree, because a node with
+// old files would otherwise make all others look wrong.
 func checkCredentials(g *Group) (found []Finding) {
 	conflicts := map[string]map[string]string{} // by both nodes in either order, the error
 	note := func(node, other, why string) {
@@ -19,8 +20,15 @@ func checkCredentials(g *Group) (found []Finding) {
 	}
 	for _, m := range g.Members {
 		for other, why := range m.CredentialErrors {
-			note(m.Node, other, why)
-			note(other, m.Node, why)
+			if isAddress := strings.Contains(other, ":"); !isAddress {
+				note(m.Node, other, why)
+				note(other, m.Node, why)
+			}
+		}
+	}
+	if len(conflicts) == 0 {
+		for _, m := range g.Members {
+			conflicts[m.Node] = m.CredentialErrors
 		}
 	}
 	mostFirst := func(a, b string) int { return cmp.Or(len(conflicts[b])-len(conflicts[a]), cmp.Compare(a, b)) }

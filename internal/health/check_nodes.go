@@ -29,6 +29,7 @@ type Member struct {
 	Failure                          string            // why it has stopped while its node runs, or ""
 	Stalled                          time.Duration     // age of a storage call that has not returned
 	DiskTotal, DiskFree, DiskReserve int64             // in bytes; all 0 if unknown
+	DiskSetAside                     int64             // what sends must leave besides the reserve
 	Catalog                          Catalog
 	ResizingTopics                   []string
 	Retiring                         bool // its broker group is being retired
@@ -36,7 +37,7 @@ type Member struct {
 	Operations                       []Operation
 	Machine, Zone                    string // "" if unknown
 
-	CredentialErrors map[string]string // by node, why a new connection to it would fail
+	CredentialErrors map[string]string // by node, or by address outside the broker group, why a new connection to it would fail
 }
 
 // Operation is the resize of a topic or the retirement of a broker group.
@@ -125,7 +126,7 @@ func checkMembers(g *Group) (found []Finding) {
 		}
 		if m.DiskFull != "" {
 			find(DiskFull, m.DiskFull)
-		} else if m.DiskTotal > 0 && isDiskLow(m.DiskFree, m.DiskReserve) {
+		} else if m.DiskTotal > 0 && isDiskLow(m.DiskFree-m.DiskSetAside, m.DiskReserve) {
 			find(DiskLow, "", "free_bytes", number(m.DiskFree))
 		}
 		if m.Damage != "" {

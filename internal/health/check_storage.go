@@ -30,6 +30,7 @@ func (t *Thresholds) CheckFileBackup(group string, file, last, now time.Time) []
 type Disk struct {
 	Node          string
 	Free, Reserve int64
+	SetAside      int64     // what sends must leave besides the reserve
 	History       []float64 // the free space during Thresholds.DiskWindow, oldest first, with NaN where it is unknown
 	Step          time.Duration
 
@@ -70,7 +71,7 @@ func (t *Thresholds) CheckDisks(group string, disks []Disk, h Holder, backlogs .
 	for _, d := range disks {
 		found = append(found, t.CheckDiskTrend(group, d)...)
 		hasNoRoom := d.Held != nil && d.Room == 0
-		short = short || len(found) > 0 || isDiskLow(d.Free, d.Reserve) || hasNoRoom
+		short = short || len(found) > 0 || isDiskLow(d.Free-d.SetAside, d.Reserve) || hasNoRoom
 	}
 	switch {
 	case !short:
@@ -112,7 +113,7 @@ func (t *Thresholds) CheckDiskTrend(group string, d Disk) []Finding {
 		return filling(seconds, "sends")
 	}
 	fall := -perSecond(d.History, d.Step, t.DiskWindow)
-	if isDiskLow(d.Free, d.Reserve) || fall*t.DiskHorizon.Seconds() <= float64(d.Free-d.Reserve) {
+	if isDiskLow(d.Free-d.SetAside, d.Reserve) || fall*t.DiskHorizon.Seconds() <= float64(d.Free-d.Reserve) {
 		return nil
 	}
 	return filling(float64(d.Free-max(d.FreeMin, d.Reserve))/fall, "oldest")

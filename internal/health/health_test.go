@@ -66,7 +66,7 @@ func TestNodes(t *testing.T) {
 		{3, func(g *Group) { g.Members[1].Separate = true }, "n1 leads a separate copy of g, apart from the one that n0 leads."},
 		{3, func(g *Group) { g.Members[1].Damage = "why" }, "The log of n1 is corrupt. g continues with one replica fewer."},
 		{3, func(g *Group) { g.Members[1].Stalled = 2 * time.Second }, "The disk of n1 is not responding."},
-		{3, func(g *Group) { g.Members[1].DiskFree = 3 << 29 }, "The disk of n1 is nearly full, with 1.5 GiB free. Sends are refused below store.disk_reserve."},
+		{3, func(g *Group) { g.Members[1].DiskFree = 3 << 29 }, "The disk of n1 is nearly full, with 1.5 GiB free. Sends are refused below store.disk_reserve plus the room for freeing space."},
 		{3, func(g *Group) { g.Members[1].DiskFree, g.Members[1].DiskFull = 0, "why" }, "The disk of n1 is full, so it refuses sends. Consumers can still read."},
 		{3, func(g *Group) { g.Members[1] = Member{Node: "n1", Serving: true} }, ""}, // an older release reports no disk
 		{3, func(g *Group) { g.Leader.NameServers["ns"] = refused }, "n0 leads g but is not registered at any NameServer, so clients cannot find it."},

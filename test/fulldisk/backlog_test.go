@@ -5,7 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/health"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/protocol"
 	"github.com/raftmq/raftmq/test/simcluster"
@@ -112,5 +114,52 @@ func TestALeaderThatHandedOverForABacklogStaysShortOfSpace(t *testing.T) {
 		if c.read(g, true); isShort() {
 			c.T.Error("the member may not lead, although the backlog is gone")
 		}
+	})
+}
+
+// The room for copies far exceeds the reserve, so the free space alone would give no warning.
+func TestADiskIsLowBeforeSendsAreRefused(t *testing.T) {
+	simulate(t, oneMember, func(c *cluster) {
+		c.setInterval(longInterval)
+		c.start(20)
+		g, warned := c.Groups[0], 0
+		for c.send(g, reminderLevel) == nil {
+			u, _ := broker.NewSampler(g.Leader().Broker()).Usage()
+			if c.Pass(100 * time.Millisecond); u.DiskFree-u.DiskSetAside < health.DiskLowFactor*u.DiskReserve {
+				warned += bodyBytes
+			}
+		}
+		if free := c.Nodes[0].FreeBytes(); warned < reserve/2 || warned > 3*reserve || free < 3*reserve {
+			t.Errorf("%d bytes were accepted on a low disk, and %d are free", warned, free)
+		}
+	})
+}
+
+// No room is set aside for the start of a long backlog. The messages behind it must be carried all the same.
+func TestSendsResumeWhenALongBacklogIsReadInPart(t *testing.T) {
+	simulate(t, oneMember, func(c *cluster) {
+		c.setInterval(longInterval)
+		c.sendPause = 50 * time.Millisecond
+		u := c.startWithQuietTopic()
+		c.Nodes[0].SetDiskBytes(25 * mib)
+		c.sendIntervals(u.g, 12)
+		for range 5 * mib / bodyBytes {
+			body := make([]byte, bodyBytes)
+			_, err := u.producer.SendTo(u.Ctx, u.queue(quiet), &client.Message{Topic: quiet, Body: body})
+			u.Must(err)
+			u.bodies[quiet] = append(u.bodies[quiet], string(body))
+			c.Pass(c.sendPause)
+		}
+		c.fill(0)
+		if free := c.Nodes[0].FreeBytes(); free > 3*reserve {
+			t.Errorf("sends are refused with %d bytes free", free)
+		}
+		for read := 0; len(c.acked[u.g])-read > 2*mib/bodyBytes && read < 20*mib/bodyBytes; read += 2 * mib / bodyBytes {
+			c.Must(c.Client.CommitOffset(c.Ctx, consumers, queueOf(u.g), c.acked[u.g][read]))
+			c.fill(0)
+		}
+		c.Must(c.Client.CommitOffset(c.Ctx, consumers, queueOf(u.g), slices.Max(c.acked[u.g])-2*mib/bodyBytes))
+		c.awaitRecovery()
+		u.check(quiet, 0)
 	})
 }

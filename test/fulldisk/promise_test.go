@@ -30,7 +30,7 @@ const (
 
 var smallMessages = flag.Int("small-messages", 400, "number of kept messages in a row after which their bodies are large")
 
-// extraMiB makes room for the key index of many small messages, which takes up to 10 MiB of any disk for each broker group.
+// extraMiB makes room for the key index of many small messages: up to 10 MiB for each broker group.
 var extraMiB = flag.Int64("extra-mib", 0, "additional disk space for each broker group")
 
 // keptKind is a kind of message that a full disk must not lose.
@@ -63,7 +63,8 @@ var halfProperties = message.SetProperty(message.SetProperty("", message.Propert
 func (c *cluster) end(g *simcluster.Group, half client.SendResult, outcome int32) error {
 	_, position, err := message.ParseOffsetID(half.OffsetID)
 	c.Must(err)
-	h := protocol.EndTransactionHeader{ProducerGroup: "shop", HalfOffset: int64(half.QueueOffset), Position: int64(position), Outcome: outcome, MsgID: half.UniqueID}
+	h := protocol.EndTransactionHeader{ProducerGroup: "shop", HalfOffset: int64(half.QueueOffset), Position: int64(position),
+		Outcome: outcome, MsgID: half.UniqueID}
 	_, err = c.Client.Invoke(c.Ctx, g.Leader().Address, protocol.CodeEndTransaction, &h, nil)
 	return err
 }

@@ -97,6 +97,14 @@ func (c *Catalog) holdsCatalog() bool { return c.deps.Group == c.deps.Config.Nam
 
 func (c *Catalog) position() state.CatalogPosition { return c.deps.State.CatalogCopy().Position() }
 
+// Hosts returns the members to which this one would connect as the leader, for raftlog.Node.TryAsGuest.
+func (c *Catalog) Hosts() (group string, addresses []string, secret []byte) {
+	if c.holdsCatalog() || c.position().Epoch == "" {
+		return "", nil, nil
+	}
+	return c.deps.Group, c.deps.Addresses(), c.deps.Secrets.Own()
+}
+
 // SubscriptionsChanged makes the next sync look for subscriptions that the catalog lacks. It does not block.
 func (c *Catalog) SubscriptionsChanged() { c.subscriptions.Store(true) }
 

@@ -41,6 +41,9 @@ type Sources struct {
 	Outlook     func(total, free int64) DiskOutlook
 	Holder      func() LogHolder
 	Skips       func(group string) []protocol.Skips // the recent ones
+
+	SetAside   func() int64 // see raftlog.Node.SetAsideBytes
+	Mismatched func() int   // the servers outside the broker group that refuse this member's credentials
 }
 
 // DiskOutlook says how far the disk is from full. broker.DiskOutlook documents the fields.
@@ -199,7 +202,7 @@ func (c *collector) collectStatus(out output) {
 		metricStuck:       float64(stuck),
 		metricUnfit:       float64(countUnfit(s.Members)),
 		metricSilent:      float64(countSilent(s)),
-		metricMismatched:  float64(countMismatched(s.Members)),
+		metricMismatched:  float64(countMismatched(s.Members) + c.sources.Mismatched()),
 		metricRefused:     float64(refused),
 		metricReady:       boolValue(c.sources.Serving()),
 		metricKeyIndexLag: float64(c.sources.State.KeysBehind()),
@@ -212,6 +215,7 @@ func (c *collector) collectStatus(out output) {
 		out.put(metricDiskSize, float64(total))
 		out.put(metricDiskFree, float64(free))
 		o := c.sources.Outlook(total, free)
+		out.put(metricDiskSetAside, float64(c.sources.SetAside()))
 		out.put(metricDiskHeld, float64(o.Held))
 		out.put(metricDiskRoom, float64(o.Room))
 		out.put(metricDiskFreeMin, float64(o.FreeMin))

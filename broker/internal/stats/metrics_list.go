@@ -53,7 +53,10 @@ var (
 	metricDiskHeld    = gauge("raftmq_disk_held_bytes", "Used space of the file system, without preallocated files and without log that has been read or archived.")
 	metricDiskRoom    = gauge("raftmq_disk_room_bytes", "By how much the held space can grow until unread messages are deleted or sends are refused.")
 	metricDiskFreeMin = gauge("raftmq_disk_free_min_bytes", "Free bytes below which log is removed early: store.disk_free_min as it applies, at least the reserve.")
-	metricLogHolder   = gauge("raftmq_log_holder",
+
+	metricDiskSetAside = gauge("raftmq_disk_set_aside_bytes", "Free bytes that sends must leave besides the reserve, so that old log can be removed.")
+
+	metricLogHolder = gauge("raftmq_log_holder",
 		"1 on the leader for what keeps the oldest log: consumer_group, topic, pending, compaction, archive, member or retention.", "kind", "consumer_group", "topic")
 
 	metricCatalogRevision = gauge("raftmq_catalog_revision", "Revision of the cluster catalog that this member has applied, or 0 if its broker group follows none.")

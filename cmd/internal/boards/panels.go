@@ -104,6 +104,7 @@ var dashboardRows = []row{
 		lines("Disk reserve", "raftmq_disk_reserve_bytes"),
 		lines("Free space below which log is removed", "raftmq_disk_free_min_bytes"),
 		lines("Held disk space", "raftmq_disk_held_bytes"),
+		lines("Space set aside for freeing log", "raftmq_disk_set_aside_bytes"),
 		lines("Room until the disk is full", "raftmq_disk_room_bytes"),
 		lines("What holds the log", "raftmq_log_holder"),
 		lines("Sends refused for lack of space", "raftmq_disk_full"),

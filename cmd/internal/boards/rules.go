@@ -52,8 +52,8 @@ const withoutBenchmarks = `consumer_group!~"` + benchname.GroupPattern + `"`
 
 const lagAge = `raftmq_consumer_lag_seconds{` + withoutBenchmarks + `}`
 
-// diskLow is true for a disk with little free space.
-var diskLow = fmt.Sprintf(`raftmq_disk_free_bytes < %d * raftmq_disk_reserve_bytes`, health.DiskLowFactor)
+// diskLow is true for a disk with little free space for sends. Release 0.9 does not report what it sets aside.
+var diskLow = fmt.Sprintf(`(raftmq_disk_free_bytes - raftmq_disk_set_aside_bytes or raftmq_disk_free_bytes) < %d * raftmq_disk_reserve_bytes`, health.DiskLowFactor)
 
 // diskFilling gives the seconds until a disk is full, as health.CheckDiskTrend does. The first alternative that applies
 // counts.
@@ -171,7 +171,7 @@ var alerts = []alert{
 		"Every acknowledgement waits for an fsync on a majority. Check what else is using the disk."},
 	{"RaftmqDiskLow", "warning", diskLow, "5m",
 		"The disk of {{ $labels.node }} is nearly full",
-		"Sends are refused when less than store.disk_reserve is free. " + remedy(health.DiskLow, ownNode)},
+		"Sends are refused when only store.disk_reserve and the room for freeing space are left. " + remedy(health.DiskLow, ownNode)},
 	{"RaftmqDiskFilling", "warning", diskFilling(), "5m",
 		"At the current rate, the disk of {{ $labels.node }} will be full in {{ $value | humanizeDuration }}",
 		"The oldest messages are then deleted early, or sends are refused (store.when_full). " + remedy(health.DiskFilling, ownNode)},

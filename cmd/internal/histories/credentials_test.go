@@ -13,6 +13,7 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/cmd/internal/node/tlsport"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/console"
 	"github.com/raftmq/raftmq/internal/vfs"
@@ -195,5 +196,67 @@ func TestAReloadDoesNotBeginToUseARaftSecret(t *testing.T) {
 		h.config.Brokers = insecure
 		h.Pass(20 * time.Second)
 		h.restart(h.nodes[1])
+	})
+}
+
+// awaitMismatch fails the test unless the status names a cause within seconds, although all connections stay open.
+func (h *history) awaitMismatch(cause string) {
+	h.T.Helper()
+	h.Pass(5 * time.Second)
+	h.refuses(cause, "cluster status")
+}
+
+func TestAChangedNameServerSecretIsTriedAtOnce(t *testing.T) {
+	onSecureSite(t, func(h *history) {
+		h.boot()
+		h.must("cluster status")
+		token, err := h.config.Admin.LoadToken()
+		h.Must(err)
+		right, wrong := h.config.Namesrv.SecretFile, filepath.Join(vfs.MemDir(t), "wrong")
+		h.Must(os.WriteFile(wrong, []byte(config.NewSecret()), 0o600))
+		h.config.Namesrv.SecretFile = wrong
+		h.mustReload("namesrv.secret", token, h.nodes[2])
+		h.config.Namesrv.SecretFile = right
+		h.awaitMismatch("n2 do not match those of " + h.config.Namesrv.Addrs[0])
+		h.mustReload("namesrv.secret", token, h.nodes[2])
+		h.must("cluster status")
+	})
+}
+
+// A node's certificate is replaced by one that the CA has not signed.
+func TestAChangedCertificateIsTriedAtOnce(t *testing.T) {
+	onSecureSite(t, func(h *history) {
+		dir, until := vfs.MemDir(t), time.Now().AddDate(1, 0, 0)
+		write := func(name string, data []byte) string {
+			h.Must(os.WriteFile(filepath.Join(dir, name), data, 0o600))
+			return filepath.Join(dir, name)
+		}
+		var hosts []string
+		for _, n := range slices.Concat(h.nodes, h.nameServers) {
+			hosts = append(hosts, n.Host)
+		}
+		issue := func(name string, by *tlsport.Authority) (certFile, keyFile string) {
+			identity, err := by.Issue(name, hosts, until)
+			h.Must(err)
+			key, err := identity.Key()
+			h.Must(err)
+			return write(name+".pem", identity.Certificate()), write(name+".key", key)
+		}
+		trusted, err := tlsport.NewAuthority("trusted", until)
+		h.Must(err)
+		stranger, err := tlsport.NewAuthority("a stranger to this cluster", until)
+		h.Must(err)
+		tls := &h.config.TLS
+		tls.CAFile, tls.BetweenNodes, tls.Mode = write("ca.pem", trusted.Certificate()), true, "permissive"
+		for _, n := range slices.Concat(h.nodes, h.nameServers) {
+			tls.CertFile, tls.KeyFile = issue(n.Name, trusted)
+			n.Boot()
+			h.Pass(time.Second) // it reads its file before a command rewrites that
+		}
+		h.must("cluster status")
+		issue(h.nodes[2].Name, stranger)
+		h.awaitMismatch("certificates of " + h.nodes[2].Name)
+		issue(h.nodes[2].Name, trusted)
+		h.must("cluster status")
 	})
 }

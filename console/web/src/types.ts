@@ -461,6 +461,7 @@ export interface MemberView {
   disk?: string;
   disk_free_bytes?: number;
   disk_reserve_bytes?: number;
+  disk_set_aside_bytes?: number;
   disk_total_bytes?: number;
   drained?: boolean;
   failure?: string;
@@ -613,6 +614,7 @@ export interface Member {
   disk?: string;
   disk_free_bytes?: number;
   disk_reserve_bytes?: number;
+  disk_set_aside_bytes?: number;
   disk_total_bytes?: number;
   drained?: boolean;
   failure?: string;

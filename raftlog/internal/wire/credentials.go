@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"maps"
 	"net"
 	"slices"
 	"sync"
@@ -39,6 +40,7 @@ func (n *Network) WatchCredentials(ctx context.Context, members func() []raft.Se
 		changed := !slices.EqualFunc(current, tried, bytes.Equal)
 		if asked := n.callBack.Swap(false); changed || asked || !isSettled || time.Since(triedAt) >= credentialsInterval {
 			isSettled = n.tryCredentials(ctx, members(), changed)
+			isSettled = n.tryHosts(ctx) && isSettled
 			tried, triedAt = current, time.Now()
 		}
 		select {
@@ -55,7 +57,44 @@ func (n *Network) credentials() [][]byte {
 	if n.conf.CertificatesVersion != nil {
 		all = append(slices.Clip(all), []byte(n.conf.CertificatesVersion()))
 	}
+	if hosts := n.hosts.Load(); hosts != nil {
+		_, _, secret := (*hosts)()
+		all = append(slices.Clip(all), secret)
+	}
 	return all
+}
+
+// Hosts returns the members of another group that this member may have to visit as a guest, and their secret.
+type Hosts func() (group string, addresses []string, secret []byte)
+
+// TryAsGuest makes WatchCredentials try those members too.
+func (n *Network) TryAsGuest(hosts Hosts) { n.hosts.Store(&hosts) }
+
+// HostErrors returns, by address, which secret or certificate would keep this member from visiting them now.
+func (n *Network) HostErrors() map[string]string {
+	if all := n.hostErrors.Load(); all != nil {
+		return maps.Clone(*all)
+	}
+	return nil
+}
+
+// tryHosts is tryCredentials for the hosts.
+func (n *Network) tryHosts(ctx context.Context) bool {
+	hosts := n.hosts.Load()
+	if hosts == nil {
+		return true
+	}
+	group, addresses, secret := (*hosts)()
+	refusals := map[string]string{}
+	for _, addr := range addresses {
+		if conn, err := n.DialGuest(ctx, addr, group, secret); err == nil {
+			conn.Close()
+		} else if isAboutCredentials(err) {
+			refusals[addr] = "member of " + group + ": " + err.Error()
+		}
+	}
+	n.hostErrors.Store(&refusals)
+	return len(refusals) == 0
 }
 
 // tryCredentials makes a handshake with each member. It returns false if one was refused for its credentials.
