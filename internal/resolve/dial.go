@@ -36,13 +36,18 @@ func (n network) connect(ctx context.Context, address string) (net.Conn, error) 
 		return n.dial(ctx, "tcp", address)
 	}
 	ips, err := n.lookup(ctx, host)
-	if err == nil && len(ips) == 0 {
+	c, _ := ctx.Value(choiceKey{}).(choice)
+	if ips = c.narrow(ips); err == nil && len(ips) == 0 {
 		err = &net.AddrError{Err: "no suitable address found", Addr: host}
 	}
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}
 	}
-	return n.race(ctx, ips, port)
+	conn, err := n.race(ctx, ips, port)
+	if err == nil && c.reached != nil {
+		c.reached(conn.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap().WithZone(""))
+	}
+	return conn, err
 }
 
 // race starts the next attempt when the one before it has failed or has had its head start.

@@ -1,5 +1,5 @@
 // Package resolve turns host names into addresses and connections. An answer of DNS may be stale, may change, and may
-// have several addresses, of which only some work.
+// have several addresses, of which only some work. [Dial] connects to one of them, and [Servers] to each.
 //
 // # What it is not
 //

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/raftmq/raftmq/internal/resolve"
 	"github.com/raftmq/raftmq/internal/wait"
 )
 
@@ -34,13 +35,14 @@ func (g *Registrar) followAddresses(ctx context.Context) {
 			}
 		}
 		for _, addr := range g.addresses() {
-			if slices.Contains(wanted, addr) {
+			if slices.Contains(wanted, resolve.NameOf(addr)) {
 				continue
 			}
 			if stop := stops[addr]; stop != nil {
 				stop()
 				delete(stops, addr)
 			}
+			g.unregister(addr)
 			g.remove(addr)
 		}
 		select {
@@ -51,12 +53,45 @@ func (g *Registrar) followAddresses(ctx context.Context) {
 	}
 }
 
-// start runs keep for one NameServer. stop returns when that has ended.
+// followName runs keep for the other addresses of a NameServer's name until ctx ends. One that has left DNS stays for
+// as long as it answers, because its clients stay too.
+func (g *Registrar) followName(ctx context.Context, name string) {
+	stops := map[string]func(){}
+	g.client.servers.Follow(ctx, name, func(reached string, others []string) {
+		for addr, stop := range stops {
+			if isGone := !slices.Contains(others, addr) && !g.isRegisteredAt(addr); isGone || addr == reached {
+				stop()
+				delete(stops, addr)
+				g.remove(addr)
+				g.changed() // a NameServer drops the member with the connection over which it registered last
+			}
+		}
+		for _, addr := range others {
+			if stops[addr] == nil {
+				stops[addr] = g.start(ctx, addr)
+			}
+		}
+	})
+	for _, stop := range stops {
+		stop()
+	}
+}
+
+func (g *Registrar) isRegisteredAt(addr string) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.states[addr] == "ok"
+}
+
+// start runs keep for one NameServer, and followName for one of the settings. stop returns when they have ended.
 func (g *Registrar) start(ctx context.Context, addr string) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	wake := g.add(addr)
 	running.Go(func() { g.keep(ctx, addr, wake) })
+	if addr == resolve.NameOf(addr) {
+		running.Go(func() { g.followName(ctx, addr) })
+	}
 	return func() {
 		cancel()
 		running.Wait()
@@ -90,6 +125,5 @@ func (g *Registrar) remove(addr string) {
 	delete(g.listsAliases, addr)
 	delete(g.lacksStatic, addr)
 	g.mu.Unlock()
-	g.unregister(addr)
 	g.client.transport.CloseAddr(addr)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/internal/keyring"
 	"github.com/raftmq/raftmq/internal/namesrvkv"
+	"github.com/raftmq/raftmq/internal/resolve"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -36,13 +37,19 @@ func (c *Client) call(ctx context.Context, addr string, code int32, ext protocol
 	return nil, responseError(resp)
 }
 
+// signAttempts bounds how often a request is signed anew because a later one has overtaken it. That happens where two
+// addresses lead to the same NameServer.
+const signAttempts = 8
+
 func (c *Client) invoke(ctx context.Context, addr string, code int32, ext protocol.Fields, body []byte) (*remoting.Command, error) {
-	ext = c.signer.sign(code, c.withMemberFields(code, ext), body)
-	resp, err := c.transport.Invoke(ctx, addr, &remoting.Command{Code: code, Language: protocol.Java, Version: protocol.Version, Ext: ext, Body: body})
-	if err == nil {
-		c.signer.refused(resp)
+	ext = c.withMemberFields(code, ext)
+	for attempt := 1; ; attempt++ {
+		signed := c.signer.sign(code, slices.Clone(ext), body)
+		resp, err := c.transport.Invoke(ctx, addr, &remoting.Command{Code: code, Language: protocol.Java, Version: protocol.Version, Ext: signed, Body: body})
+		if err != nil || !c.signer.refused(resp) || attempt == signAttempts {
+			return resp, err
+		}
 	}
-	return resp, err
 }
 
 // Client sends this member's requests to NameServers. It signs the registration requests and adds the fields that
@@ -56,6 +63,7 @@ type Client struct {
 
 	options   *settings.Config
 	transport *remoting.Client
+	servers   resolve.Servers
 	signer    *signer
 	kvWrites  chan *remoting.Request // from NameServers, for KV.run
 }
@@ -65,7 +73,10 @@ type Client struct {
 func NewClient(o *settings.Config, dial func(ctx context.Context, addr string) (net.Conn, error), secrets keyring.Ring, logger hclog.Logger) *Client {
 	c := &Client{options: o, signer: &signer{secrets: secrets}, kvWrites: make(chan *remoting.Request, kvWritesMax)}
 	c.Views = func() map[string]string { return o.ClientViews[o.Node] }
-	c.transport = remoting.NewClient(remoting.ClientOptions{Dial: dial, Handler: remoting.HandlerFunc(c.serve),
+	if dial == nil {
+		dial = resolve.DialWithin(registerTimeout)
+	}
+	c.transport = remoting.NewClient(remoting.ClientOptions{Dial: c.servers.Dialer(dial), Handler: remoting.HandlerFunc(c.serve),
 		Language: protocol.Java, Version: protocol.Version, Logger: logger})
 	return c
 }

@@ -10,6 +10,8 @@
 // and signs it (client.go, signer.go). A registration also tells a NameServer that has just started which broker groups
 // to wait for, and how many it had before (group_counts.go).
 //
+// A name with several addresses stands for a NameServer at each of them (addresses.go).
+//
 // [Registrar.AfterRegistered] delays a response until the NameServers have a topic change, so that the client finds the
 // new route (barrier.go).
 //

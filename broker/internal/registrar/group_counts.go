@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/raftmq/raftmq/internal/resolve"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/remoting"
@@ -90,6 +91,6 @@ func (g *Registrar) noteGroupCount(ns *nameServer, resp *remoting.Command) {
 		if isShared := ns.roster.size > 0 && count > ns.roster.size; !isShared {
 			count = 0
 		}
-		g.Counts.raise(ns.addr, count)
+		g.Counts.raise(resolve.NameOf(ns.addr), count)
 	}
 }

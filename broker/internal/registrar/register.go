@@ -15,6 +15,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/admin/placement"
+	"github.com/raftmq/raftmq/internal/resolve"
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting"
@@ -173,7 +174,7 @@ func (g *Registrar) followRole(ctx context.Context) {
 func (g *Registrar) keep(ctx context.Context, addr string, wake wait.Bell) {
 	beat := time.NewTimer(0)
 	defer beat.Stop()
-	ns := &nameServer{addr: addr, groupCount: g.Counts.get(addr)}
+	ns := &nameServer{addr: addr, groupCount: g.Counts.get(resolve.NameOf(addr))}
 	pause, silent := FailedPause, 0
 	for ctx.Err() == nil {
 		changes, due := g.barrier.made(), ns.registered.IsZero()
@@ -323,11 +324,13 @@ func (g *Registrar) note(addr string, err error) {
 	}
 }
 
-// NameServers returns address → "ok" or the last error.
+// NameServers returns address → "ok" or the last error, for the addresses of the settings.
 func (g *Registrar) NameServers() map[string]string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return maps.Clone(g.states)
+	states := maps.Clone(g.states)
+	maps.DeleteFunc(states, func(addr, _ string) bool { return addr != resolve.NameOf(addr) })
+	return states
 }
 
 // LeftRoutes returns the NameServers that may still list this member, and the time at which the last of the others stopped listing it. See
@@ -338,12 +341,12 @@ func (g *Registrar) LeftRoutes() (since time.Time, still []string) {
 	for _, addr := range slices.Sorted(maps.Keys(g.wakes)) {
 		at, left := g.withdrawnAt[addr]
 		if !left {
-			still = append(still, addr)
+			still = append(still, resolve.NameOf(addr))
 		} else if at.After(since) {
 			since = at
 		}
 	}
-	return since, still
+	return since, slices.Compact(still)
 }
 
 // HasAliases reports whether any NameServer lists follower aliases in the routes of this broker group.

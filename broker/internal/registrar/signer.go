@@ -34,15 +34,16 @@ func (s *signer) sign(code int32, ext protocol.Fields, body []byte) protocol.Fie
 	return protocol.SignRegistration(protocol.RegistrationKey(secret), code, ext, body, sequence)
 }
 
-// refused learns from an answer that the sequence was too low.
-func (s *signer) refused(resp *remoting.Command) {
+// refused learns from an answer that the sequence was too low, and reports whether it was.
+func (s *signer) refused(resp *remoting.Command) bool {
 	text, ok := resp.Ext.Get(protocol.RegisterSequenceField)
 	if !ok || len(s.secrets.Own()) == 0 {
-		return
+		return false
 	}
 	if seen, err := strconv.ParseUint(text, 10, 64); err == nil && seen < sequenceMax {
 		s.mu.Lock()
 		s.last = max(s.last, seen)
 		s.mu.Unlock()
 	}
+	return true
 }

@@ -3,16 +3,12 @@ package doctor
 import (
 	"context"
 	"fmt"
-	"net/netip"
-	"slices"
 	"syscall"
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/internal/errno"
-	simulation "github.com/raftmq/raftmq/internal/machine"
-	"github.com/raftmq/raftmq/internal/resolve"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -32,7 +28,6 @@ func (o *observed) nameServers(ctx context.Context, r *report, cluster *config.C
 		return
 	}
 	for _, address := range cluster.Namesrv.Addrs {
-		warnOfSharedName(ctx, r, address)
 		c, err := client.New(client.Options{NameServers: []string{address}, Dial: dial})
 		if err != nil {
 			r.wrong("NameServers", address, err.Error(), "correct namesrv.addrs")
@@ -51,19 +46,6 @@ func (o *observed) nameServers(ctx context.Context, r *report, cluster *config.C
 		default:
 			r.wrong("NameServers", address, fmt.Sprintf("it does not answer: %v", err), "start it, or open its port to this machine")
 		}
-	}
-}
-
-// warnOfSharedName reports a name that may stand for several NameServers. One address of each family is usual.
-func warnOfSharedName(ctx context.Context, r *report, address string) {
-	if simulation.Of(ctx).Dial != nil {
-		return // a simulated network has no DNS
-	}
-	all, _ := resolve.All(ctx, address) // the request that follows reports a failure
-	all = slices.DeleteFunc(all, func(a netip.AddrPort) bool { return a.Addr().IsLoopback() })
-	if len(all) > 1 && all[0].Addr().Is4() == all[1].Addr().Is4() {
-		r.warn("NameServers", address, fmt.Sprintf("the name has the addresses %v, and a broker registers at only one of them", all),
-			"if they are different NameServers, list each one in namesrv.addrs")
 	}
 }
 
