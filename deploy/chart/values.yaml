@@ -16,7 +16,7 @@ nameServers: 0
 
 onePodPerMachine: false # true: a pod waits rather than share a machine with another one of its kind
 
-# An upgrade that restarts the pods first waits until no broker group would lose its majority by that. auto: if nodes is set. It needs an image of 0.10.
+# An upgrade that restarts the pods first waits until no broker group would lose its majority by that. auto: if nodes is set and the image is 0.10 or later.
 checkRollout: auto # or true or false
 
 # For a parent chart: the condition of its dependency, and a name for the objects instead of the release's. That name cannot change later.

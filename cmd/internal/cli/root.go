@@ -86,7 +86,7 @@ func newRoot(env command.Environment) *cobra.Command {
 		{"operate", tiercmd.New(env)},
 		{"operate", newGenerate(env)},
 		{"operate", migrate.New(env)},
-		{"operate", with(cluster.New(env), append(nodes.ClusterCommands(env), backup.NewPromote(env), upgrade.NewCheckRollout(env)))},
+		{"operate", with(cluster.New(env), append(nodes.ClusterCommands(env, upgrade.CheckRollout), backup.NewPromote(env), upgrade.NewCheckRollout(env)))},
 		{"operate", events.New(env)}, {"operate", raft.New(env)}, {"operate", configcmd.New(env)}, {"operate", debug.New(env)}, {"", newVersion()},
 	} {
 		c.command.GroupID = c.group

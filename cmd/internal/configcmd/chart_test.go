@@ -236,14 +236,20 @@ func TestANewChartVersionAloneRestartsNoPod(t *testing.T) {
 }
 
 func TestOnlyAnUpgradeThatRestartsPodsIsChecked(t *testing.T) {
-	const unless = "Job mq-prepare/spec/template/spec/containers/check/args/3"
+	const steps = "Job mq-prepare/spec/template/spec/containers/"
 	values := generated(t)
 	running := render(t, "-f", values)
 	for change, want := range map[string]bool{
 		"resources.limits.memory=3Gi": true, "config.log.level=debug": true, "image.tag=0.10.1": true, "nodes=0,nameServers=0,checkRollout=true": true,
-		"nodes=4": false, "image.tag=0.10.1,checkRollout=false": false, "image.tag=0.9.0": false, "nodes=0,nameServers=0": false,
+		"nodes=4": false, "image.tag=0.10.1,checkRollout=false": false, "nodes=0,nameServers=0": false,
 	} {
-		file, runs := render(t, "-f", values, "--set", change, "--is-upgrade", "--api-versions", "batch/v1/Job").at(unless).(string)
+		next := render(t, "-f", values, "--set", change, "--is-upgrade", "--api-versions", "batch/v1/Job")
+		file, runs := next.at(steps + "check/args/3").(string)
+		if runs != strings.Contains(change, "checkRollout=true") {
+			t.Errorf("with %s, the job runs a command that an image of 0.9 lacks: %v", change, runs)
+		} else if !runs {
+			file, runs = next.at(steps + "prepare/env/CHECK_ROLLOUT_UNLESS/value").(string)
+		}
 		if got := runs && running.at("ConfigMap mq/data/"+filepath.Base(file)) == nil; got != want {
 			t.Errorf("with %s, the rollout is checked: %v", change, got)
 		}

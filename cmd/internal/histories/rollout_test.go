@@ -22,6 +22,12 @@ func TestARolloutWaitsOnlyIfItWouldStopABrokerGroup(t *testing.T) {
 		if _, err := m.workstation.raftmq(check); err == nil || !strings.Contains(err.Error(), "while n2 restarts") {
 			m.T.Fatalf("without n0: %v", err)
 		}
+		const prepare = "cluster scale 3 --prepare count -c cluster.hcl --timeout 5s" // as the chart's job checks
+		m.workstation.write("count", "3")
+		m.workstation.run("raftmq " + prepare)
+		if _, err := m.workstation.raftmq(prepare, "CHECK_ROLLOUT_UNLESS=missing"); err == nil || !strings.Contains(err.Error(), "while n2 restarts") {
+			m.T.Fatalf("the job, without n0: %v", err)
+		}
 		m.expect(m.workstation.run("raftmq "+check+" --unless cluster.hcl"), "no pod restarts", 1)
 		m.nodes[1].stopUnit("raftmq-broker") // nothing is left to protect
 		passes()

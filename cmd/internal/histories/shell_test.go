@@ -140,7 +140,7 @@ func (s *shell) expand(line string) (args []string) {
 }
 
 // raftmq runs the program once, and returns its standard output.
-func (s *shell) raftmq(line string) (string, error) {
+func (s *shell) raftmq(line string, variables ...string) (string, error) {
 	s.T.Chdir(s.path("."))
 	ctx, cancel := context.WithTimeout(s.Ctx, commandTimeMax)
 	defer cancel()
@@ -148,6 +148,7 @@ func (s *shell) raftmq(line string) (string, error) {
 	env := command.Environment{
 		Stdout: io.MultiWriter(&stdout, s.screen), Stderr: io.MultiWriter(&stderr, s.screen), Environ: []string{"XDG_CONFIG_HOME=" + s.path("/root/.config")},
 	}
+	env.Environ = append(env.Environ, variables...)
 	err := s.execute(ctx, s.Net.Host(s.host), env, strings.Join(s.expand(line), " "))
 	if err != nil {
 		err = fmt.Errorf("raftmq %s: %w\n%s%s", line, err, stdout.output(), stderr.output())

@@ -17,8 +17,8 @@ func NodeCommands(env command.Environment) []*cobra.Command {
 }
 
 // ClusterCommands returns the subcommands of "raftmq cluster".
-func ClusterCommands(env command.Environment) []*cobra.Command {
-	return []*cobra.Command{newBalance(env), newMoves(env), newMembers(env), newAddGroup(env), newScale(env)}
+func ClusterCommands(env command.Environment, check RolloutCheck) []*cobra.Command {
+	return []*cobra.Command{newBalance(env), newMoves(env), newMembers(env), newAddGroup(env), newScale(env, check)}
 }
 
 func newList(env command.Environment) *cobra.Command {

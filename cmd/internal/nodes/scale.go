@@ -15,6 +15,7 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/cmd/internal/invocation"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/internal/nodes/layout"
 	"github.com/raftmq/raftmq/internal/wait"
@@ -23,7 +24,14 @@ import (
 // scalePause is the time between two attempts of raftmq cluster scale.
 const scalePause = 2 * time.Second
 
-func newScale(env command.Environment) *cobra.Command {
+// rolloutVariable is no flag, because the chart cannot tell an image's release from its tag, and 0.9 refuses a flag
+// that it does not know.
+const rolloutVariable = "CHECK_ROLLOUT_UNLESS"
+
+// RolloutCheck does the work of raftmq cluster check-rollout.
+type RolloutCheck func(cmd *cobra.Command, env command.Environment, file, unless string, timeout time.Duration) (checked bool, err error)
+
+func newScale(env command.Environment, check RolloutCheck) *cobra.Command {
 	f, countFile := &flags{}, ""
 	cmd := &cobra.Command{
 		Use:   "scale COUNT -c FILE",
@@ -37,7 +45,8 @@ creates the broker groups that only the file has, and balances the members. A se
 Each step is repeated for --timeout, which does not limit the moves.
 
 With --prepare, it only adds and removes nodes, so that they can be started and stopped afterwards. It does
-nothing then if the given file contains COUNT already, or if the cluster file does not exist yet.`,
+nothing then if the given file contains COUNT already, or if the cluster file does not exist yet. If the
+variable CHECK_ROLLOUT_UNLESS names a file, it ends with raftmq cluster check-rollout --unless FILE.`,
 		Example: "  raftmq cluster scale 5 -c cluster.yaml --timeout 10m",
 		Args:    command.Usage(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -51,23 +60,32 @@ nothing then if the given file contains COUNT already, or if the cluster file do
 			}
 			if preparing && isPrepared(file, countFile, count) {
 				fmt.Fprintln(cmd.OutOrStdout(), "nothing to prepare")
-				return command.PrintJSON(cmd, &layout.Status{Nodes: []layout.NodeStatus{}, Moves: []layout.MoveStatus{}})
+				err = command.PrintJSON(cmd, &layout.Status{Nodes: []layout.NodeStatus{}, Moves: []layout.MoveStatus{}})
+			} else {
+				err = scaleTo(cmd, f, file, count, preparing)
 			}
-			c, err := config.Load(config.Source{File: file})
-			if err != nil {
-				return err
+			if unless := invocation.EnvValue(env.Environ, rolloutVariable); err == nil && preparing && unless != "" {
+				_, err = check(cmd, env, file, unless, f.client.Timeout)
 			}
-			wanted, err := numbered(c.FileLayout(), count)
-			if err != nil {
-				return err
-			}
-			return f.client.Connect(func(c *client.Client) error {
-				return (&session{flags: f, cmd: cmd, client: c}).scale(wanted, preparing)
-			})
+			return err
 		},
 	}
 	cmd.Flags().StringVar(&countFile, "prepare", "", "only add and remove nodes, unless `FILE`, which has their present number, says that none changes")
 	return f.add(cmd, env)
+}
+
+func scaleTo(cmd *cobra.Command, f *flags, file string, count int, preparing bool) error {
+	c, err := config.Load(config.Source{File: file})
+	if err != nil {
+		return err
+	}
+	wanted, err := numbered(c.FileLayout(), count)
+	if err != nil {
+		return err
+	}
+	return f.client.Connect(func(c *client.Client) error {
+		return (&session{flags: f, cmd: cmd, client: c}).scale(wanted, preparing)
+	})
 }
 
 // scaleMax guards against a mistyped count.

@@ -45,27 +45,35 @@ also ignores one with fewer than three voters, and checks nothing if the cluster
 		if settings.File == "" {
 			return command.Usagef("missing flag -c FILE, which names the nodes")
 		}
-		_, errUnless := os.Stat(*unless)
-		if _, err := os.Stat(settings.File); errors.Is(err, fs.ErrNotExist) || errUnless == nil {
-			return printRollout(cmd, "no pod restarts", false)
-		}
-		c, err := settings.Load(cmd, nil)
-		if err != nil { // the pods of that file cannot start, so the upgrade is its repair
-			return printRollout(cmd, "not checked, because the present cluster file is invalid: "+err.Error(), false)
-		}
-		if err := awaitRollout(cmd, lookAt(&c.Config, env), *timeout); err != nil {
+		checked, err := CheckRollout(cmd, env, settings.File, *unless, *timeout)
+		if err != nil {
 			return err
 		}
-		return printRollout(cmd, "no working broker group loses its majority", true)
+		return command.PrintJSON(cmd, struct {
+			Checked bool `json:"checked"`
+		}{checked})
 	}
 	return command.WithJSON(cmd)
 }
 
-func printRollout(cmd *cobra.Command, text string, checked bool) error {
-	fmt.Fprintln(cmd.OutOrStdout(), text)
-	return command.PrintJSON(cmd, struct {
-		Checked bool `json:"checked"`
-	}{checked})
+// CheckRollout waits until a StatefulSet can restart the nodes of a cluster file, and prints the outcome. It checks
+// nothing if the file unless exists.
+func CheckRollout(cmd *cobra.Command, env command.Environment, file, unless string, timeout time.Duration) (checked bool, err error) {
+	_, errUnless := os.Stat(unless)
+	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) || errUnless == nil {
+		fmt.Fprintln(cmd.OutOrStdout(), "no pod restarts")
+		return false, nil
+	}
+	c, err := config.Load(config.Source{File: file, Env: env.Environ, AnyNode: true})
+	if err != nil { // the pods of that file cannot start, so the upgrade is its repair
+		fmt.Fprintln(cmd.OutOrStdout(), "not checked, because the present cluster file is invalid:", err)
+		return false, nil
+	}
+	if err := awaitRollout(cmd, lookAt(&c.Config, env), timeout); err != nil {
+		return false, err
+	}
+	fmt.Fprintln(cmd.OutOrStdout(), "no working broker group loses its majority")
+	return true, nil
 }
 
 // lookAt uses the admin ports and the token, which work without the catalog group, NameServers and passwords.

@@ -33,12 +33,3 @@ kubectl apply cannot change a job, so there other values give another name.
 {{- define "raftmq.hasEarlierImage" -}}
 {{ if regexMatch `^v?0\.[0-8]($|[^0-9])` (.Values.image.tag | default "") }}true{{ end }}
 {{- end }}
-
-{{- /* Not empty if an upgrade first checks that its rollout is safe. That takes a hook, and an image of 0.10 or later. */}}
-{{- define "raftmq.checksRollout" -}}
-{{- $wanted := and .Values.nodes (not (regexMatch `^v?0\.[0-9]($|[^0-9])` (.Values.image.tag | default ""))) }}
-{{- if kindIs "bool" .Values.checkRollout }}
-{{- $wanted = .Values.checkRollout }}
-{{- end }}
-{{- if and $wanted (include "raftmq.runsHooks" .) }}true{{ end }}
-{{- end }}

@@ -4,7 +4,7 @@
 name: {{ first (last .) }}
 {{ include "raftmq.container" $root }}
 args: {{ concat (rest (last .)) (list "-c" "/etc/raftmq/cluster.yaml" "--timeout" "10m") | toJson }}
-env: {{ $root.Values.scalingEnv | default list | toJson }}
+env: {{ concat ($root.Values.scalingEnv | default list) ((index . 1).env | default list) | default list | toJson }}
 {{- with ($root.Values.job).secretName }}
 envFrom: [{secretRef: {name: {{ . | quote }}, optional: {{ (index $ 1).isEarly }}}}]
 {{- end }}
@@ -100,11 +100,17 @@ spec:
 {{- $runs := list }}
 {{- $scales := and (gt $nodes 0) (not $isFirstWithNodes) }}
 {{- $prepare = ternary $prepare list $scales }}
-{{- if include "raftmq.checksRollout" . }}
-{{- $prepare = append $prepare (list "check" "cluster" "check-rollout" "--unless" (printf "/etc/raftmq/%s" (include "raftmq.podsKey" .))) }}
+{{- /* Only a hook can hold a rollout up. A tag need not name its release, so the check is asked for by a variable, which an image before 0.10 ignores. */}}
+{{- $check := ternary (toString .Values.checkRollout) "false" (not (empty (include "raftmq.runsHooks" .))) }}
+{{- $unless := printf "/etc/raftmq/%s" (include "raftmq.podsKey" .) }}
+{{- $env := list }}
+{{- if eq $check "true" }}
+{{- $prepare = append $prepare (list "check" "cluster" "check-rollout" "--unless" $unless) }}
+{{- else if ne $check "false" }}
+{{- $env = list (dict "name" "CHECK_ROLLOUT_UNLESS" "value" $unless) }}
 {{- end }}
 {{- if $prepare }}
-{{- $runs = append $runs (dict "name" "prepare" "helm" "pre-upgrade,pre-rollback" "argo" "PreSync" "steps" $prepare "isEarly" true) }}
+{{- $runs = append $runs (dict "name" "prepare" "helm" "pre-upgrade,pre-rollback" "argo" "PreSync" "steps" $prepare "env" $env "isEarly" true) }}
 {{- end }}
 {{- if or $scales .Values.apply }}
 {{- $events := ternary "post-install,post-upgrade,post-rollback" "post-upgrade,post-rollback" (not (include "raftmq.awaitsInit" .)) }}
