@@ -1,30 +1,34 @@
 #!/usr/bin/env bash
-# Runs the commands of docs/kubernetes.md on a real Kubernetes of four nodes, under stock Java clients of both protocols. It prints the failed sends and the
-# longest pause of each step, and fails if an acknowledged message is lost. It needs root and cgroup v1; see scripts/kubernetes/cluster.sh.
+# Runs the commands of docs/kubernetes.md on a real Kubernetes of four nodes, under stock clients of both protocols. It prints the failed sends and the
+# longest pause of each step, and fails if an acknowledged message is lost. It needs root, cgroup v1 and SeaweedFS; see scripts/kubernetes/cluster.sh.
 #
 #   scripts/kubernetes.sh                  all steps
 #   KEEP=1 scripts/kubernetes.sh STEP...   only these, and leave Kubernetes running for further ones; "down" ends it
 #   RECORD=1 scripts/kubernetes.sh         also write the output of the "console" blocks that it runs into the page
 #
-# DIST names a directory that "make packages" has filled, and OLD a program of release 0.8. Both are built otherwise. WORK is where logs and ledgers stay.
+# DIST names a directory that "make packages" has filled, and OLD a program of release 0.9. Both are built otherwise. WORK is where logs and ledgers stay.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
-cluster=$root/scripts/kubernetes/cluster.sh released=8090df31 released_tag=0.8.0 outside_host=10.77.0.11
+cluster=$root/scripts/kubernetes/cluster.sh released=66975d69 released_tag=stable outside_host=10.77.0.11
 work=${WORK:-${TMPDIR:-/tmp}/raftmq-kubernetes}
 page=$root/docs/kubernetes.md dist=${DIST:-$work/dist} released_chart=$work/released/deploy/chart
 declare -A libraries=([Remoting]=$root/test/compat/java/target/5.5.0/lib [Grpc]=$root/test/compat/v5/target/java/lib)
-steps=(build up install declare sync claim cut group grow shrink rollback by_hand volumes outside per_pod uninstall wait uninstall
-  explicit uninstall first_sync upgrade uninstall template)
+steps=(build up install declare sync claim cut pod_down all_pods reinstall rejoin two_volumes restore password tier bucket topic
+  group grow shrink rollback by_hand volumes outside per_pod uninstall wait uninstall explicit uninstall first_sync released upgrade uninstall template)
 [ $# -eq 0 ] || steps=("$@")
-[ $# -gt 0 ] || rm -rf "$work"/{release,ledger,table}
+[ $# -gt 0 ] || rm -rf "$work"/{release,ledger,table,unsaved}
 mkdir -p "$work"/{release,ledger,bin}
 cd "$work/release"
 export PATH=$work/bin:$PATH
 
 fail() { echo "FAILED: $*" >&2; exit 1; }
 . "$root/scripts/lib/page.sh"
+. "$root/scripts/kubernetes/clients.sh"
+. "$root/scripts/kubernetes/faults.sh"
 now() { date +%s%3N; }
 k() { "$cluster" run kubectl -n mq "$@"; }
+helm() { "$cluster" run helm -n mq "$@"; }
+upgrade_with() { helm upgrade raftmq "$(chart)" --reset-then-reuse-values --timeout 10m "$@"; }
 raftmq_in_pod() { k exec raftmq-0 -c broker -- /raftmq "$@"; }
 chart() { echo "$dist"/raftmq-[0-9]*.tgz; }
 pods() { k get pods -l 'app.kubernetes.io/name in (raftmq, raftmq-namesrv)' -o 'jsonpath={range .items[*]}{.metadata.uid}{"\n"}{end}' | sort; }
@@ -39,10 +43,23 @@ await() {
   done
 }
 
-# run_filled OPTIONS COMMANDS runs commands of the page, with their placeholders filled in.
+# run_filled OPTIONS COMMANDS runs commands of the page, with its shell function and with their placeholders filled in.
 run_filled() {
-  "$cluster" run bash "$1" pipefail -c \
-    "$(sed -e "s|dist/raftmq-VERSION.tgz|$(chart)|" -e "s|REGISTRY/raftmq|raftmq --hosts mq.example.com|" -e "s|mq.example.com|$outside_host|" <<<"$2")"
+  "$cluster" run timeout 15m bash "$1" pipefail -c "$(block 'Run a command on a stopped node' 1)
+    $(sed -e "s|dist/raftmq-VERSION.tgz|$(chart)|" -e "s|REGISTRY/raftmq|raftmq --hosts mq.example.com|" -e "s|mq.example.com|$outside_host|" <<<"$2")"
+}
+
+# in_background NAME COMMAND...: starts a process that outlives the script, until stop_background NAME.
+in_background() {
+  setsid "${@:2}" </dev/null &
+  echo $! >>"$work/$1.pids"
+  disown
+}
+
+stop_background() {
+  [ -e "$work/$1.pids" ] || return 0
+  while read -r group; do kill -9 -- "-$group" 2>/dev/null || true; done <"$work/$1.pids"
+  rm "$work/$1.pids"
 }
 
 says() { { "${@:2}" 2>&1 || true; } | grep -- "$1"; }
@@ -66,65 +83,6 @@ without_restarts() {
   [ "$(comm -12 <(echo "$before") <(pods) | wc -l)" -ge 6 ] || fail "pods have restarted"
 }
 
-# start_clients run|outside NAMESERVER ENDPOINT: a client whose start fails is started again, as Kubernetes would do.
-start_clients() {
-  local client address=$2 options=() password=() begun
-  begun=$(now)
-  if k get secret shop >/dev/null 2>&1; then
-    password=("SHOP_PASSWORD=$(k get secret shop -o 'jsonpath={.data.SHOP_PASSWORD}' | base64 -d)")
-    options=(-Dtls.enable=true -Dtls.test.mode.enable=false -Dtls.client.authServer=true "-Dtls.client.trustCertPath=$PWD/tls/ca.pem")
-  fi
-  for client in Remoting Grpc; do
-    setsid "$cluster" "$1" env "${password[@]}" bash -c 'until "$@"; do sleep 2; done' client java -Xmx256m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC \
-      "-Duser.home=$work" "${options[@]}" -cp "$work/classes:${libraries[$client]}/*" $client "$address" "$work/ledger/$client" >>"$work/$client.log" 2>&1 </dev/null &
-    echo $! >>"$work/clients"
-    address=$3
-  done
-  await has_sent_since "$begun"
-}
-
-stop_clients() {
-  [ -e "$work/clients" ] || return 0
-  while read -r group; do kill -9 -- "-$group" 2>/dev/null || true; done <"$work/clients"
-  rm "$work/clients"
-}
-
-has_sent_since() {
-  local client
-  for client in Remoting Grpc; do awk -v t="$1" '$2 == "sent" && $1 > t { n++ } END { exit n < 20 }' "$work/ledger/$client" || return 1; done
-}
-
-acknowledged() { awk -v t="$1" '$2 == "sent" && $1 <= t { print $3 }' "$work"/ledger/* | sort -u; }
-
-# has_consumed TIME: each consumer group has got every message that either producer had sent by then.
-has_consumed() {
-  local client
-  for client in Remoting Grpc; do
-    if comm -23 <(acknowledged "$1") <(awk '$2 == "got" { print $3 }' "$work/ledger/$client" | sort -u) | grep .; then return 1; fi
-  done
-}
-
-# is_stored TIME: so has a new reader of the whole topic.
-is_stored() {
-  ! comm -23 <(acknowledged "$1") <(raftmq_in_pod topic consume orders --until-end -o raw | sort -u) | grep .
-}
-
-# measured NAME COMMAND...: runs a step under the clients, checks that nothing is lost, and adds its rows to the table.
-measured() {
-  local name=$1 begun ended client
-  begun=$(now)
-  "${@:2}"
-  settled
-  await has_sent_since "$(now)"
-  ended=$(now)
-  await has_consumed "$ended"
-  for client in Remoting Grpc; do
-    awk -v name="$name" -v client=$client -v from="$begun" -v to="$ended" 'BEGIN { last = from } $1 < from || $1 > to { next }
-      $2 == "failed" { failed++ } $2 == "sent" { sent++; if ($1 - last > pause) pause = $1 - last; last = $1 }
-      END { printf "%-18s %-9s %7d %6d %6d %9.1f\n", name, client, (to - from) / 1000, sent, failed, pause / 1000 }' "$work/ledger/$client"
-  done | tee -a "$work/table"
-}
-
 step_build() {
   "$cluster" install
   [ -n "${DIST:-}" ] || go run -C "$root/deploy/pack" . -arch "$(go env GOARCH)" -desktop '' -out "$dist"
@@ -134,6 +92,7 @@ step_build() {
   if [ -n "${OLD:-}" ]; then cp "$OLD" "$work/released/raftmq"; else CGO_ENABLED=0 go build -C "$work/released" -o raftmq ./cmd/raftmq; fi
   "$root/scripts/compat-pair.sh" java-5.5.0 build
   "$root/scripts/compat-v5.sh" java build
+  CGO_ENABLED=0 go build -C "$root/test/compat/v5" -o "$work/bin/ledger" ./ledger
   javac -proc:none -d "$work/classes" -cp "${libraries[Remoting]}/*:${libraries[Grpc]}/*" "$root"/scripts/kubernetes/*.java
 }
 
@@ -141,9 +100,11 @@ step_up() {
   "$cluster" up
   "$cluster" import "$dist"/raftmq_*_image.tar
   "$cluster" image "$work/released/raftmq" $released_tag
+  "$cluster" image "$work/bin/ledger" ledger
 }
 
 step_install() {
+  rm -rf "$work"/release/*
   follow 'Write the values' 1
   follow 'Install the chart' 1
   k label namespace mq pod-security.kubernetes.io/enforce=restricted
@@ -151,11 +112,13 @@ step_install() {
   follow 'Check the cluster' 1
 }
 
+step_clients() { stop_clients; start_clients run raftmq.mq.svc:9876 raftmq.mq.svc:8081; }
+
 step_declare() {
   block 'Declare topics and users' 1 >shop.yaml
   without_restarts follow 'Declare topics and users' 2
   follow 'Declare topics and users' 3
-  start_clients run raftmq.mq.svc:9876 raftmq.mq.svc:8081
+  step_clients
   measured 'no change' sleep 20
   raftmq_in_pod doctor -c /etc/raftmq/cluster.yaml >"$work/doctor" || true # it also judges the machine
   if grep -E '^WRONG +secrets|share the machine|would stop with the zone' "$work/doctor"; then fail "doctor objects"; fi
@@ -169,22 +132,6 @@ step_sync() {
   [ "$(secrets)" = "$before" ] || fail "the secrets have changed"
 }
 
-replace_claim() { follow 'Replace a lost volume' 1; await k wait --for condition=Ready pod/raftmq-1 --timeout 1m; }
-step_claim() { measured 'delete a claim' replace_claim; }
-
-cut_node() {
-  local node
-  node=$(k get pod raftmq-2 -o 'jsonpath={.spec.nodeName}')
-  [ "$node" != node1 ] || node=$(k get pod raftmq-1 -o 'jsonpath={.spec.nodeName}') # the first one has the outside address
-  "$cluster" link "$node" down
-  await k wait --for condition=Ready=Unknown "node/$node" --timeout 1m
-  await has_sent_since "$(now)"
-  k wait --for condition=Ready pod -l app.kubernetes.io/part-of=raftmq --field-selector "spec.nodeName!=$node" --timeout 1m
-  "$cluster" link "$node" up
-  await k wait --for condition=Ready "node/$node" --timeout 1m
-}
-step_cut() { measured 'cut a node off' cut_node; }
-
 has_nodes() { [ "$(raftmq_in_pod node list -c /etc/raftmq/cluster.yaml | grep -c '^raftmq-.*RaftNode')" = "$1" ] || fail "members are not on $1 nodes"; }
 step_group() {
   measured 'add a group' without_restarts follow 'Add a broker group' 1
@@ -197,7 +144,7 @@ step_shrink() { measured 'scale down' without_restarts follow 'Remove nodes' 1; 
 step_rollback() {
   measured 'scale up again' without_restarts follow 'Add nodes' 1
   has_nodes 4
-  measured 'roll back' without_restarts "$cluster" run helm rollback raftmq -n mq --timeout 10m
+  measured 'roll back' without_restarts helm rollback raftmq --timeout 10m
   has_nodes 3
 }
 
@@ -235,7 +182,7 @@ create_namespace() { k create namespace mq; k apply -f secrets.yaml; }
 # As Flux installs: Helm waits for all pods, and the fourth is not ready until the job has added it.
 step_wait() {
   create_namespace
-  "$cluster" run helm install raftmq "$(chart)" -n mq -f values.yaml --set nodes=4,userID=1000680000,apply.topic[0].name=orders --wait --timeout 10m
+  helm install raftmq "$(chart)" -f values.yaml --set nodes=4,userID=1000680000,apply.topic[0].name=orders --wait --timeout 10m
   has_nodes 4
 }
 
@@ -251,7 +198,7 @@ step_explicit() {
 # An explicit first start from a rendering, without a Helm release.
 step_first_sync() {
   create_namespace
-  "$cluster" run helm template raftmq "$(chart)" -n mq -f values.yaml --set 'config.bootstrap=false,apply.topic[0].name=orders' | k apply -f -
+  helm template raftmq "$(chart)" -f values.yaml --set 'config.bootstrap=false,apply.topic[0].name=orders' | k apply -f -
   awaits_init
   raftmq_in_pod cluster init
   await raftmq_in_pod topic describe orders
@@ -264,26 +211,36 @@ delete_namespace() { k delete pod --all --grace-period 1; k delete namespace mq;
 step_uninstall() {
   stop_clients
   [ ! -e "$work/ledger/Remoting" ] || await is_stored "$(now)"
-  "$cluster" run helm uninstall raftmq -n mq
+  helm uninstall raftmq
   delete_namespace
   rm -f "$work"/ledger/*
 }
 
+# The last release, with the values that its own program writes, and with its image under a tag that is no version.
+step_released() {
+  rm -rf "$work"/release/*
+  "$work/released/raftmq" config init values.yaml --kubernetes mq/raftmq --image raftmq:$released_tag
+  block 'Declare topics and users' 1 >shop.yaml
+  create_namespace
+  k create secret generic shop --from-literal "SHOP_PASSWORD=$(openssl rand -hex 16)"
+  helm install raftmq "$released_chart" -f values.yaml -f shop.yaml --timeout 10m
+  settled
+}
+
+# The chart changes first, so that its jobs must work with the old image too.
+upgrade_chart_and_image() { follow 'Upgrade a release' 1; upgrade_with --set image.tag=; }
 step_upgrade() {
   local before
-  "$cluster" run helm install raftmq "$released_chart" -n mq --create-namespace
-  settled
-  await raftmq_in_pod mqadmin updateTopic -b 127.0.0.1:10911 -t orders
   before=$(secrets)
-  start_clients run raftmq.mq.svc:9876 raftmq.mq.svc:8081
-  measured 'upgrade from 0.8' follow 'Upgrade a release' 1
+  step_clients
+  measured 'upgrade from 0.9' upgrade_chart_and_image
   [ "$(raftmq_in_pod version)" = "$(raftmq version)" ] || fail "the pods run another release"
   [ "$(secrets)" = "$before" ] || fail "the secrets have changed"
 }
 
-# apply_rendered CHART VALUES syncs values of release 0.8, which name no Secret and pin its image.
+# apply_rendered CHART VALUES syncs values that name no Secret, and pin the image of the last release.
 apply_rendered() {
-  "$cluster" run helm template raftmq "$1" -n mq --set "image.tag=$released_tag,groups=3,config.admin.allow={10.244.0.0/16},$2" | k apply -f -
+  helm template raftmq "$1" --set "image.tag=$released_tag,groups=3,config.admin.allow={10.244.0.0/16},$2" | k apply -f -
 }
 has_no_jobs() { [ -z "$(k get jobs -o name)" ]; }
 sync_old_values() { apply_rendered "$(chart)" nodes=4; await has_no_jobs; }
@@ -291,22 +248,22 @@ step_template() {
   local before
   k create namespace mq
   apply_rendered "$released_chart" nodes=3
-  k delete job --all
+  await has_no_jobs
   settled
   await raftmq_in_pod topic create orders -c /etc/raftmq/cluster.yaml
   before=$(secrets)
-  start_clients run raftmq.mq.svc:9876 raftmq.mq.svc:8081
-  measured 'sync 0.8 values' sync_old_values
+  step_clients
+  measured 'sync 0.9 values' sync_old_values
   [ "$(secrets)" = "$before" ] || fail "the secrets have changed"
   k get secret raftmq -o yaml | grep Prune=false
   has_nodes 4
   stop_clients
   await is_stored "$(now)"
-  "$cluster" run helm template new "$(chart)" -n mq --show-only templates/secret.yaml | k apply -f -
+  helm template new "$(chart)" --show-only templates/secret.yaml | k apply -f -
   await k get secret new
 }
 
-step_down() { stop_clients; "$cluster" down; }
+step_down() { stop_clients; stop_background store; "$cluster" down; }
 
 finish() {
   local status=$?

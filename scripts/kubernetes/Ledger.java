@@ -2,7 +2,7 @@ import java.io.FileWriter;
 import java.io.IOException;
 import java.io.PrintWriter;
 
-/** Sends ten messages a second, and appends a line "TIME sent|failed|got BODY" to a file for each one that is acknowledged, fails or is consumed. */
+/** Sends four messages a second, and appends a line "TIME sent|failed|got BODY" to a file for each one that is acknowledged, fails or is consumed. */
 final class Ledger {
     interface Sender {
         void send(byte[] body) throws Exception;
@@ -31,7 +31,7 @@ final class Ledger {
                 note("failed", prefix + n);
                 System.err.println(prefix + n + ": " + e);
             }
-            Thread.sleep(100);
+            Thread.sleep(250);
         }
     }
 }

@@ -3,11 +3,12 @@
 #
 #   cluster.sh install               install the packages (Debian 12; conda-forge with micromamba)
 #   cluster.sh up                    start a control plane and NODES nodes in three zones
-#   cluster.sh image FILE TAG        load a static raftmq binary as raftmq:TAG, laid out like deploy/Dockerfile
+#   cluster.sh image FILE TAG        load a static program as raftmq:TAG, laid out like deploy/Dockerfile
 #   cluster.sh import FILE           load an image archive
 #   cluster.sh run COMMAND...        run kubectl, helm or a client where services, pods and their names are reachable
 #   cluster.sh outside COMMAND...    run a client that reaches only the addresses of the nodes
 #   cluster.sh link NODE up|down     plug or pull a node's cable
+#   cluster.sh volume NAME           print the directory of a persistent volume
 #   cluster.sh down                  end everything, and delete its data
 #
 # Every host has its own network, mount, PID, UTS and cgroup namespace. None has a link to the machine's network.
@@ -101,7 +102,7 @@ control_plane() {
 	.:53 {
 	  kubernetes cluster.local {
 	    kubeconfig $KUBECONFIG k
-	    ttl ${DNS_TTL:-5}
+	    ttl ${DNS_TTL:-30}
 	  }
 	  cache 30
 	}
@@ -170,12 +171,12 @@ load() {
 	rm -r "$work" "$1"
 }
 
-# A default storage class with 8 local volumes on each node. A volume is used once, so a new claim gets an empty one.
+# A default storage class with 16 local volumes on each node. A volume is used once, so a new claim gets an empty one.
 volumes() {
 	echo '{"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "provisioner": "kubernetes.io/no-provisioner", "volumeBindingMode": "WaitForFirstConsumer",
 	 "allowVolumeExpansion": true,
 	 "metadata": {"name": "local", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}}}'
-	for i in $(seq "$NODES"); do for v in $(seq 8); do
+	for i in $(seq "$NODES"); do for v in $(seq 16); do
 		mkdir -p "$DIR/node$i/lib/volumes/$v"
 		cat <<-E
 		{"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": "node$i-$v"}, "spec": {"storageClassName": "local", "capacity": {"storage": "100Gi"},
@@ -215,13 +216,15 @@ up | down) "$1" ;;
 image)
 	install -D "$2" "$DIR/root/raftmq"
 	install -d -o 10911 -g 10911 "$DIR/root/data"
-	load "$DIR/root" "raftmq:$3" '{"Entrypoint": ["/raftmq"], "User": "10911:10911", "Env": ["RAFTMQ_DATA_DIR=/data"], "Volumes": {"/data": {}}}'
+	load "$DIR/root" "raftmq:$3" '{"Entrypoint": ["/raftmq"], "User": "10911:10911", "Env": ["RAFTMQ_DATA_DIR=/data", "RAFTMQ_HEALTH_DIR=/dev/shm/raftmq"],
+	 "Volumes": {"/data": {}}}'
 	;;
 run) shift; exec nsenter -t "$(cat "$DIR/0.pid")" -n -m -u --wd="$PWD" "$@" ;;
 import) for socket in "$DIR"/node*/containerd.sock; do ctr -a "$socket" -n k8s.io images import "$2" >/dev/null; done ;;
 outside) shift; exec ip netns exec "$NAME-outside" "$@" ;;
 link) ip -n "$NAME-switch" link set "$2" "$3" ;;
+volume) echo "$DIR/${2%-*}/lib/volumes/${2#*-}" ;;
 _boot) boot "$2" ;;
 _host) host "$2" ;;
-*) sed -n '2,15s/^# \?//p' "$0"; exit 2 ;;
+*) sed -n '2,16s/^# \?//p' "$0"; exit 2 ;;
 esac
