@@ -86,6 +86,21 @@ func IsThisMachine(ctx context.Context, host string) bool {
 	return slices.ContainsFunc(all, func(a netip.AddrPort) bool { return system().rank(a.Addr()) != otherMachine })
 }
 
+// Await returns when "host:port" resolves or ctx ends. It calls missing with the first failure.
+func Await(ctx context.Context, address string, missing func(error)) {
+	system().await(ctx, address, missing)
+}
+
+func (n network) await(ctx context.Context, address string, missing func(error)) {
+	_, err := n.all(ctx, address)
+	if err != nil && ctx.Err() == nil {
+		missing(err)
+	}
+	for err != nil && wait.Sleep(ctx, time.Second) {
+		_, err = n.all(ctx, address)
+	}
+}
+
 // Interval returns the time until the next lookup of a name whose address has been in use since start. Lookups are more
 // frequent at first, when caches may still have the address that this host had before its restart.
 func Interval(start time.Time) time.Duration {

@@ -90,6 +90,21 @@ func TestADialTriesAllAddresses(t *testing.T) {
 	}
 }
 
+func TestAMissingNameIsAwaited(t *testing.T) {
+	for appears, wantReports := range map[time.Duration]int{0: 0, 30 * time.Second: 1, time.Hour: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			start, reports := time.Now(), 0
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			n := answering(func() string { return map[bool]string{true: "10.0.0.7"}[time.Since(start) >= appears] })
+			n.await(ctx, "name:1", func(error) { reports++ })
+			if took := time.Since(start); took != min(appears, time.Minute) || reports != wantReports {
+				t.Errorf("a name that appears after %v: waited %v, with %d reports", appears, took, reports)
+			}
+		})
+	}
+}
+
 func TestANameIsFollowed(t *testing.T) {
 	answers := []string{ // one for each half minute
 		"10.0.0.1", "10.0.0.2", "", "10.0.0.3 10.0.0.2", "fd00::1 10.0.0.2 10.0.0.3", "127.0.1.1 10.0.0.2 10.0.0.7", "fd00::1",

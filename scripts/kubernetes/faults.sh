@@ -3,7 +3,12 @@
 servers=app.kubernetes.io/part-of=raftmq store_host=10.77.0.10
 
 node_of() { k get pod "$1" -o 'jsonpath={.spec.nodeName}'; }
-all_ready() { await k wait --for condition=Ready pod/raftmq-{,namesrv-}{0,1,2} --timeout 1m; }
+
+# all_ready also fails if a broker has crashed, which its supervisor hides from Kubernetes.
+all_ready() {
+  await k wait --for condition=Ready pod/raftmq-{,namesrv-}{0,1,2} --timeout 1m
+  if says 'the broker exited' k logs -l $servers --tail -1 --prefix; then fail "a broker has crashed"; fi
+}
 
 # lose_volumes POD...: returns when the pods run again, with empty volumes.
 lose_volumes() {
@@ -73,8 +78,6 @@ reinstall() {
 }
 step_reinstall() { measured reinstall reinstall; await is_stored "$(now)"; }
 
-is_quarantined() { [ "$(k logs raftmq-0 | grep -cE 'a member is quarantined|the broker is stopped')" -ge 4 ]; } # node stop, and three members
-
 # The volume goes back to an earlier state, as with a snapshot, so that all its members are quarantined.
 rejoin_outdated() {
   local data
@@ -85,7 +88,7 @@ rejoin_outdated() {
   rm -r "$data"
   mv "$data-earlier" "$data"
   raftmq_in_pod node start -c /etc/raftmq/cluster.yaml
-  await is_quarantined
+  await test -e "$data.quarantined"
   follow 'Repair a damaged member' 1
   all_ready
 }

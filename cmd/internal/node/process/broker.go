@@ -36,6 +36,9 @@ func RunBroker(ctx context.Context, o Options, node, rejoin string) error {
 	if err := p.awaitAdmission(asked, layouts, node, o.Unlisted); err != nil || asked.Err() != nil {
 		return err
 	}
+	if p.awaitOwnName(asked, node); asked.Err() != nil {
+		return nil
+	}
 	members, err := p.brokers(node)
 	if err != nil {
 		return err
