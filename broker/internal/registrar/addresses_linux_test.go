@@ -101,7 +101,8 @@ func TestAMemberRegistersAtEveryAddressOfAName(t *testing.T) {
 	name, raft := "namesrv.test:"+port, listen("127.0.0.1:0")
 	o := broker.Options{
 		Cluster: "c", Name: "g", Node: "n0", Listener: clients, Advertise: at(1), NameServers: []string{name}, RegisterSecret: secret, Dir: t.TempDir(),
-		Raft: raftlog.Options{Listener: raft, Peers: []raftlog.Peer{{Name: "n0", Address: raft.Addr().String()}}, SegmentBytes: 8 << 20, ReserveBytes: 8 << 20},
+		Raft: raftlog.Options{Listener: raft, Peers: []raftlog.Peer{{Name: "n0", Address: raft.Addr().String()}},
+			SegmentBytes: 8 << 20, ReserveBytes: 8 << 20},
 	}
 	b, err := broker.New(o)
 	must(err)
