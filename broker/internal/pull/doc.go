@@ -8,7 +8,7 @@
 // A pull (handle_pull.go) is validated and given its filter (check_pull.go). If the consumer group's offset was reset,
 // the client is sent to the new offset (reset.go). Otherwise messages are read (read_pull.go) into a pooled buffer
 // (buffer_pool.go). A pull at the end of its queue is parked in [LongPolls] (hold.go) until the queue grows, its
-// suspend time ends (deadline.go) or leadership changes. Until then it is checked again only after an event that may
+// suspend time ends ([rpc.PollEnd]) or leadership changes. Until then it is checked again only after an event that may
 // concern it: a change of permissions, an offset reset, or the deletion of its topic.
 //
 // A pull that is over quota waits in package quota (quota.go). One that needs

@@ -212,7 +212,7 @@ func (p *puller) first(r *rpc.Request, q *pull) {
 		}
 		if r.ParkPoll(p.longPolls.count.Load()+1, p.longPolls.max) {
 			now := time.Now()
-			w := &parked{r: r, pull: q, key: q.key, conn: r.Conn.ID(), deadline: p.longPolls.deadline(now, p.turns.hold(q.turn, wait, now))}
+			w := &parked{r: r, pull: q, key: q.key, conn: r.Conn.ID(), deadline: rpc.PollEnd(now, p.turns.hold(q.turn, wait, now))}
 			if w.compact(); p.longPolls.park(w) {
 				return
 			}

@@ -249,21 +249,3 @@ func TestEventDuringALookIsNotMissed(t *testing.T) {
 		b.wantLooks(t, "after an append and an event", 2)
 	})
 }
-
-func TestDeadlinesOfLongPollsCoincide(t *testing.T) {
-	h, ends := NewLongPolls(1), map[time.Duration]bool{}
-	for arrival := time.Duration(0); arrival < 10*deadlineGrain; arrival += time.Millisecond {
-		now := h.created.Add(arrival)
-		if lasts := h.deadline(now, time.Second).Sub(now); lasts != time.Second {
-			t.Fatalf("a poll of 1s lasts %v", lasts)
-		}
-		end := h.deadline(now, 15*time.Second)
-		if late := end.Sub(now) - 15*time.Second; late < 0 || late >= deadlineGrain {
-			t.Fatalf("a long poll ends %v late", late)
-		}
-		ends[end.Sub(h.created)] = true
-	}
-	if len(ends) > 11 {
-		t.Errorf("%d different deadlines", len(ends))
-	}
-}
