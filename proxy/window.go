@@ -58,14 +58,15 @@ func (w *window) deliver(now time.Time) ticket {
 
 // finish records that a listener is done with a message that was delivered at the given time.
 func (w *window) finish(t ticket, delivered, now time.Time) {
-	switch took := now.Sub(delivered); {
+	took := now.Sub(delivered)
+	switch {
 	case t.number <= w.started: // later messages have overtaken it, so it is not typical
 	case t.startsAtOnce:
 		w.jobTime = took
 	case took < w.jobTime: // a longer time may include a wait, and would let the window feed its own growth
 		w.jobTime -= (w.jobTime - took) / 8
 	}
-	w.isQuick = w.jobTime < stallMin
+	w.isQuick = w.jobTime < stallMin && (w.isQuick || took < stallMin) // jobTime may still be unknown
 	w.pass(t)
 	w.count(now)
 }

@@ -66,6 +66,34 @@ func TestFailingMessagesLetOthersThroughWhateverCameBefore(t *testing.T) {
 	}
 }
 
+// Only a message that started at once and was not overtaken tells how long jobs take.
+func TestALongJobNeverMakesAnInstanceQuick(t *testing.T) {
+	for name, before := range map[string]struct{ failed, foreign int }{
+		"the first message":                 {},
+		"after a window of failures":        {failed: defaultListeners},
+		"beside a message of another proxy": {foreign: 1},
+	} {
+		for took, wantsMore := range map[time.Duration]bool{time.Second: true, 4 * time.Minute: false} {
+			var w window
+			began := time.Now()
+			for range before.failed {
+				w.deliver(began)
+			}
+			job, now := w.deliver(began), began.Add(took)
+			for range failingMax {
+				w.deliver(began)
+			}
+			for range before.foreign {
+				w.finishForeign(now)
+			}
+			w.finish(job, began, now)
+			if at, _ := w.nextProbe(true); (at.Sub(now) <= stallMin) != wantsMore {
+				t.Errorf("%s, a job of %v: a full window gets more after %v", name, took, at.Sub(now))
+			}
+		}
+	}
+}
+
 // Go's lite push consumer chooses its invisibility timeout.
 func TestAPushConsumerWithoutRenewalsHasAWindow(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, c *cluster) {
