@@ -9,7 +9,7 @@ import (
 // chart draws p99 end-to-end latency against offered load.
 func (r *results) chart() []byte {
 	var curves []bench.Curve
-	for _, system := range []string{raftmq, rocketMQSingle, rocketMQDLedger} {
+	for _, system := range []string{raftmq, rocketMQSync, rocketMQSingle} {
 		var figures []figure
 		var points []bench.LoadPoint
 		for _, rate := range offeredRates {

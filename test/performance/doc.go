@@ -5,8 +5,9 @@
 //
 // The command starts itself again in user, network, mount and process namespaces (sandbox_linux.go). That process
 // follows the plan (plan_linux.go): in each round, the systems take turns (systems_linux.go) under their loads
-// (loads_linux.go, mixed_linux.go), and each sample is appended to the results file (results.go). When the plan ends,
-// the time is up or the user interrupts, the first process renders the file (page.go, chart.go).
+// (loads_linux.go, mixed_linux.go), and each sample, with its cost (usage_linux.go), is appended to the results file
+// (results.go). When the plan ends, the time is up or the user interrupts, the first process renders the file (page.go,
+// chart.go).
 // When a system is warm, the order of turns, and the latency curves with their chart come from package bench.
 //
 // # Invariants

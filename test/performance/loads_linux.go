@@ -74,7 +74,7 @@ func (r *runner) stockSends(s *system, d time.Duration, protocol, address string
 
 // sampleSends measures the producer that runs.
 func (r *runner) sampleSends(s *system, threads int, d time.Duration, x sample) (sample, error) {
-	cpuBefore, compilingBefore := s.cpuMicros()
+	before := usageOf(s)
 	acknowledged, failed, seconds, err := r.java.send(threads, d)
 	if err != nil {
 		return x, err
@@ -83,17 +83,8 @@ func (r *runner) sampleSends(s *system, threads int, d time.Duration, x sample) 
 		return x, fmt.Errorf("all %.0f sends of the Java producer failed", failed)
 	}
 	x.Level, x.Rate, x.Failed = threads, acknowledged/seconds, failed/(acknowledged+failed)
-	cpuAfter, compilingAfter := s.cpuMicros()
-	x.CPU, x.Compiling = (cpuAfter-cpuBefore)/acknowledged, (compilingAfter-compilingBefore)/max(1, cpuAfter-cpuBefore)
+	x.setCost(before, usageOf(s), acknowledged)
 	return x, nil
-}
-
-func (s *system) cpuMicros() (total, compiling float64) {
-	for ; s != nil; s = s.backend {
-		t, c := cpuMicros(s.name)
-		total, compiling = total+t, compiling+c
-	}
-	return total, compiling
 }
 
 func (r *runner) remoting(s *system, d time.Duration) error {

@@ -24,6 +24,9 @@ func rate(x sample) float64 { return x.Rate }
 func p99(x sample) float64  { return x.P99 }
 func cpu(x sample) float64  { return x.CPU }
 
+func busiestCPU(x sample) float64 { return x.BusiestCPU }
+func diskWrites(x sample) float64 { return x.DiskWrites }
+
 var (
 	steadyLatency = figure{title: "End-to-end p99 at 1,000 msg/s, ms", section: latencySection, level: steadyRate, value: p99}
 	sendLatency   = figure{title: "Send p99 at 1,000 msg/s, ms", section: sendLatencySection, level: steadyRate, value: p99}
@@ -34,10 +37,17 @@ var (
 		{title: "Messages per second", section: grpcE2ESection, level: e2eThreads, value: rate, spread: true},
 		{title: "CPU, µs", section: grpcE2ESection, level: e2eThreads, value: cpu, spread: true},
 	}
+	sendCosts = []figure{
+		{title: "CPU, µs", section: remotingSection, level: slices.Max(threadCounts), value: cpu},
+		{title: "Busiest process, µs", section: remotingSection, level: slices.Max(threadCounts), value: busiestCPU},
+		{title: "Disk writes a second", section: remotingSection, level: slices.Max(threadCounts), value: diskWrites},
+	}
 	mixedFigures = []figure{
 		{title: "CPU, cores", section: mixedSection, value: func(x sample) float64 { return x.Cores }, spread: true},
+		{title: "Busiest process, µs a message", section: mixedSection, value: busiestCPU},
 		{title: "Memory, MiB", section: mixedSection, value: func(x sample) float64 { return x.Memory }},
 		{title: "Written, MiB/s", section: mixedSection, value: func(x sample) float64 { return x.Written }},
+		{title: "Disk writes a second", section: mixedSection, value: diskWrites},
 		{title: "End-to-end p99, ms", section: mixedSection, value: p99, spread: true},
 	}
 )
@@ -93,22 +103,21 @@ func (r *results) blocks() map[string]string {
 		generator = append(generator, figure{title: thousands(n) + " in flight", section: generatorSection, level: n, value: rate, spread: true})
 	}
 	generator = append(generator, figure{title: "Its p99, ms", section: generatorSection, level: slices.Max(sendsInFlight), value: p99})
-	serverCPU := figure{title: "CPU, µs", section: remotingSection, level: slices.Max(threadCounts), value: cpu}
 	roundTrip := figure{section: delaySection, level: 1, value: func(x sample) float64 { return x.RoundTrip }}
 	return map[string]string{
 		"setting": fmt.Sprintf("Measured on %s, with %s, %s. Samples last %.2g–%.2g s, and JVMs warm up for at least %.0f s and until their rate is steady.\n",
 			r.Machine, r.Version, r.Peers, r.Seconds*2/3, r.Seconds*3/2, r.WarmUpSeconds),
-		"remoting": r.table(append(threadRates(remotingSection), serverCPU), raftmq, raftmqOneGroup, rocketMQSingle, rocketMQDLedger),
-		"delay": r.table(threadRates(delaySection), raftmq, rocketMQSingle, rocketMQDLedger) +
+		"remoting": r.table(append(threadRates(remotingSection), sendCosts...), raftmq, raftmqOneGroup, rocketMQSync, rocketMQAsync, rocketMQSingle),
+		"delay": r.table(threadRates(delaySection), raftmq, rocketMQSync, rocketMQSingle) +
 			fmt.Sprintf("\nAn idle round trip took %s ms.\n", r.cell(raftmq, roundTrip)),
 		"grpc": r.table(threadRates(grpcSection), raftmq, rocketMQProxy) +
 			fmt.Sprintf("\nWith %d in flight, `raftmq bench receive` pops %s messages per second and acknowledges %s (%s rounds).\n",
 				popsInFlight, r.cell(raftmq, pops), r.cell(raftmq, acks), r.rounds(raftmq, pops)),
 		"grpc-e2e":  r.table(grpcE2EFigures, raftmq, rocketMQProxy),
-		"generator": r.table(generator, raftmq, raftmqOneGroup, jetStreamSync, raftmqAsync, jetStream, rocketMQDLedger),
-		"mixed":     r.table(mixedFigures, raftmq, rocketMQSingle),
-		"latency": fmt.Sprintf("![p99 latency against offered load](%s)\n\nAt %s messages per second, p99 is %s ms, and %s ms for single RocketMQ (%s rounds).\n",
-			chartFile, thousands(steadyRate), r.cell(raftmq, steadyLatency), r.cell(rocketMQSingle, steadyLatency), r.rounds(raftmq, steadyLatency)),
+		"generator": r.table(generator, raftmq, raftmqOneGroup, rocketMQSync, jetStreamSync, raftmqAsync, jetStream),
+		"mixed":     r.table(mixedFigures, raftmq, rocketMQSync, rocketMQSingle),
+		"latency": fmt.Sprintf("![p99 latency against offered load](%s)\n\n", chartFile) +
+			r.table([]figure{sendLatency, steadyLatency}, raftmq, rocketMQSync, rocketMQSingle),
 	}
 }
 
@@ -144,7 +153,7 @@ func (r *results) table(figures []figure, systems ...string) string {
 	return markdownTable(titles, rows)
 }
 
-// comparison sets raftmq beside the baseline and a single RocketMQ broker.
+// comparison sets raftmq beside the baseline and replicated RocketMQ, or for gRPC a single one.
 func (r *results) comparison() string {
 	var rates, costs []figure
 	for _, f := range threadRates(remotingSection) {
@@ -164,7 +173,7 @@ func (r *results) comparison() string {
 	}
 	for _, f := range figures {
 		f.spread = true
-		rocketMQ := rocketMQSingle
+		rocketMQ := rocketMQSync
 		if f.section == grpcE2ESection {
 			rocketMQ = rocketMQProxy
 		}
@@ -172,7 +181,7 @@ func (r *results) comparison() string {
 			summary(r.ratios(baseline, f), true), summary(r.ratios(rocketMQ, f), true),
 			r.rounds(raftmq, f)+", "+r.rounds(baseline, f)+", "+r.rounds(rocketMQ, f))
 	}
-	return markdownTable([]string{"Median (range)", r.Version, cmp.Or(r.Baseline, baseline), rocketMQSingle, "Over baseline", "Over RocketMQ", "Rounds"}, rows)
+	return markdownTable([]string{"Median (range)", r.Version, cmp.Or(r.Baseline, baseline), "RocketMQ", "Over baseline", "Over RocketMQ", "Rounds"}, rows)
 }
 
 func row(cells ...string) string { return "| " + strings.Join(cells, " | ") + " |\n" }

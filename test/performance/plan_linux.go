@@ -46,8 +46,11 @@ func newTurn(s *system, loads ...load) *turn {
 func (r *runner) plan() (first, second, mixed []*turn) {
 	ours := r.raftmqSystem(raftmq, r.raftmq, 3)
 	single := r.rocketMQSystem(rocketMQSingle, "single.sh", 22000, r.warmUp)
-	first = []*turn{newTurn(single, r.steady, r.remoting), newTurn(ours, r.steady, r.remoting, r.pop)}
-	mixed = []*turn{newTurn(single, r.mixed), newTurn(ours, r.mixed)}
+	replicated := r.rocketMQSystem(rocketMQSync, "replicated.sh", 22100, r.warmUp*4/3, "SYNC_FLUSH")
+	unflushed := r.rocketMQSystem(rocketMQAsync, "replicated.sh", 22400, r.warmUp*4/3, "ASYNC_FLUSH")
+	first = []*turn{newTurn(single, r.steady, r.remoting), newTurn(unflushed, r.remoting), newTurn(replicated, r.steady, r.remoting),
+		newTurn(ours, r.steady, r.remoting, r.pop)}
+	mixed = []*turn{newTurn(single, r.mixed), newTurn(replicated, r.mixed), newTurn(ours, r.mixed)}
 	second = []*turn{newTurn(r.proxySystem(single, 22200), r.grpc, r.grpcEndToEnd)}
 	if r.baseline != "" {
 		other := r.raftmqSystem(baseline, r.baseline, 3)
@@ -58,7 +61,7 @@ func (r *runner) plan() (first, second, mixed []*turn) {
 	return first, append(second,
 		newTurn(ours, r.grpc, r.grpcEndToEnd, r.delayed, r.generator, r.curve),
 		newTurn(single, r.delayed, r.curve),
-		newTurn(r.rocketMQSystem(rocketMQDLedger, "run.sh", 22100, r.warmUp*4/3), r.remoting, r.delayed, r.generator, r.curve),
+		newTurn(replicated, r.delayed, r.generator, r.curve),
 		newTurn(r.raftmqSystem(raftmqOneGroup, r.raftmq, 1), r.remoting, r.generator),
 		newTurn(jetStreamSystem(jetStreamSync, "always"), r.publish),
 		newTurn(r.raftmqSystem(raftmqAsync, r.raftmq, 3), r.generator),

@@ -9,15 +9,16 @@ import (
 
 // The systems, as the results file and the page name them.
 const (
-	raftmq          = "raftmq"
-	baseline        = "baseline"
-	raftmqOneGroup  = "raftmq, one broker group"
-	raftmqAsync     = "raftmq, async"
-	rocketMQSingle  = "RocketMQ, single"
-	rocketMQProxy   = "RocketMQ, single, with proxy"
-	rocketMQDLedger = "RocketMQ, DLedger"
-	jetStreamSync   = "JetStream, sync always"
-	jetStream       = "JetStream"
+	raftmq         = "raftmq"
+	baseline       = "baseline"
+	raftmqOneGroup = "raftmq, one broker group"
+	raftmqAsync    = "raftmq, async"
+	rocketMQSingle = "RocketMQ, single"
+	rocketMQProxy  = "RocketMQ, single, with proxy"
+	rocketMQSync   = "RocketMQ, replicated"
+	rocketMQAsync  = "RocketMQ, replicated, async flush"
+	jetStreamSync  = "JetStream, sync always"
+	jetStream      = "JetStream"
 )
 
 // The sections say what a sample measured.
@@ -69,8 +70,11 @@ type sample struct {
 	Level      int     `json:"level,omitempty"` // threads, messages in flight, or offered messages per second
 	Rate       float64 `json:"messages_per_second,omitempty"`
 	P99        float64 `json:"p99_ms,omitempty"`
-	CPU        float64 `json:"server_cpu_us,omitempty"`   // per message, of all the system's processes
-	Compiling  float64 `json:"compiling_share,omitempty"` // of that CPU time, in the compilers of JVMs
+	CPU        float64 `json:"server_cpu_us,omitempty"`          // per message, of all the system's processes
+	BusiestCPU float64 `json:"busiest_cpu_us,omitempty"`         // per message, of the process that used most
+	DiskWrites float64 `json:"disk_writes_per_second,omitempty"` // operations of the whole disk
+	Network    float64 `json:"network_bytes,omitempty"`          // per message, between all processes, with TCP/IP headers
+	Compiling  float64 `json:"compiling_share,omitempty"`        // of all CPU time, in the compilers of JVMs
 	Failed     float64 `json:"failed_share,omitempty"`
 	RoundTrip  float64 `json:"round_trip_ms,omitempty"`
 	Overloaded bool    `json:"overloaded,omitempty"`

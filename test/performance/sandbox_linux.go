@@ -131,35 +131,6 @@ func signalAll(owner string, sig syscall.Signal) bool {
 	return len(pids) > 0
 }
 
-// cpuMicros is the CPU time of owner's processes, and the part of it that the compiler threads of JVMs took.
-func cpuMicros(owner string) (total, compiling float64) {
-	for _, pid := range processes(owner) {
-		_, micros := readStat(fmt.Sprintf("/proc/%d/stat", pid))
-		total += micros
-		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", pid))
-		for _, file := range threads {
-			if name, micros := readStat(file); strings.Contains(name, "CompilerThre") {
-				compiling += micros
-			}
-		}
-	}
-	return total, compiling
-}
-
-// readStat returns the name of a process or thread, and its user and system time; nothing if it has ended.
-func readStat(file string) (name string, micros float64) {
-	const microsPerTick = 10_000
-	stat, _ := os.ReadFile(file)
-	nameEnd := bytes.LastIndexByte(stat, ')')
-	fields := strings.Fields(string(stat[nameEnd+1:]))
-	if len(fields) <= 12 {
-		return "", 0
-	}
-	user, _ := strconv.ParseFloat(fields[11], 64)
-	kernel, _ := strconv.ParseFloat(fields[12], 64)
-	return string(stat[bytes.IndexByte(stat, '(')+1 : nameEnd]), (user + kernel) * microsPerTick
-}
-
 // retry repeats try until it succeeds or the limit has passed.
 func retry(limit time.Duration, try func() error) error {
 	for start := time.Now(); ; time.Sleep(500 * time.Millisecond) {

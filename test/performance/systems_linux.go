@@ -62,7 +62,7 @@ func (r *runner) enter(s *system) (err error) {
 	return r.settle(s)
 }
 
-// settle waits until a system takes sends without errors. DLedger holds an election after it was suspended.
+// settle waits until a system takes sends without errors. RocketMQ's slaves reconnect after they were suspended.
 func (r *runner) settle(s *system) error {
 	if s.nameServer == "" {
 		return nil
@@ -166,10 +166,10 @@ func (r *runner) launchRocketMQ(s *system, script string, port int, args ...stri
 	return s.launch("rocketmq/"+script, port, args...)
 }
 
-func (r *runner) rocketMQSystem(name, script string, port int, warmUp time.Duration) *system {
+func (r *runner) rocketMQSystem(name, script string, port int, warmUp time.Duration, args ...string) *system {
 	return &system{name: name, nameServer: fmt.Sprintf("127.0.0.1:%d", port),
 		start: func(s *system) error {
-			if err := r.launchRocketMQ(s, script, port); err != nil {
+			if err := r.launchRocketMQ(s, script, port, args...); err != nil {
 				return err
 			}
 			if err := r.createTopics(s); err != nil {

@@ -1,4 +1,4 @@
-# What run.sh, single.sh, replicated.sh and proxy.sh share, to be sourced by them: dir is where a process keeps its files, here has pom.xml.
+# What single.sh, replicated.sh and proxy.sh share, to be sourced by them: dir is where a process keeps its files, here has pom.xml.
 set -euo pipefail
 mkdir -p "$dir"
 trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT

@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Apache RocketMQ's name server, broker and proxy as published on Maven Central, with what they need. Nothing is compiled; run.sh copies the jars. -->
+<!-- Apache RocketMQ's name server, broker and proxy as published on Maven Central, with what they need. Nothing is compiled; java.sh copies the jars. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0"
          xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
          xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the proxy of Apache RocketMQ, which serves clients for gRPC, in cluster mode until it is ended. Needs what run.sh needs.
+# Runs the proxy of Apache RocketMQ, which serves clients for gRPC, in cluster mode until it is ended. Needs Java and Maven.
 #
 #   proxy.sh PORT DIR NAMESRV   gRPC on PORT, remoting on PORT+1, in front of the brokers that the name server NAMESRV knows
 #   proxy.sh fetch DIR          only brings the jars to DIR

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs a name server, a master and two slaves of Apache RocketMQ until it is ended. A send waits for the master and one slave. Needs what run.sh needs.
+# Runs a name server, a master and two slaves of Apache RocketMQ until it is ended. A send waits for the master and one slave. Needs Java and Maven.
 #
 #   replicated.sh PORT DIR [FLUSH]   name server on PORT, brokers on PORT+10, +20 and +30, empty stores in DIR; FLUSH is SYNC_FLUSH (the default) or ASYNC_FLUSH
 #

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs a name server and one broker of Apache RocketMQ with its defaults, so without a replica or an fsync, until it is ended. Needs what run.sh needs.
+# Runs a name server and one broker of Apache RocketMQ with its defaults, so without a replica or an fsync, until it is ended. Needs Java and Maven.
 #
 #   single.sh PORT DIR   name server on PORT, broker on PORT+10, an empty store in DIR
 [ $# = 2 ] || { sed -n '2,4s/^# \{0,1\}//p' "$0" >&2; exit 2; }
