@@ -92,11 +92,8 @@ const (
 // enter connects the clients. The first receive gives the group a place in each queue, from which on it gets messages.
 func (w *leaseWork) enter(ctx context.Context) error {
 	s := w.r.settings
-	admin := w.r.links.clients[0].Admin()
-	if _, err := admin.Group(ctx, s.Group); errors.Is(err, client.ErrNoGroup) {
-		if err := admin.CreateGroup(ctx, w.r.target.Cluster, usualGroup(s.Group)); err != nil {
-			return err
-		}
+	if err := w.r.target.ensureGroup(ctx, w.r.links.clients[0], s.Group); err != nil {
+		return err
 	}
 	for n := range s.Connections {
 		c, err := w.r.target.enter(ctx, s, n)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/benchname"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -64,7 +65,18 @@ func (t *Target) open(ctx context.Context, s *Settings) (*links, error) {
 		l.close()
 		return nil, err
 	}
+	if pulls := s.Kind != Produce && s.Kind != Receive; pulls && benchname.IsGroup(s.Group) {
+		_ = t.ensureGroup(ctx, l.clients[0], s.Group) // if the user may not create it, the first pull still might
+	}
 	return l, nil
+}
+
+// ensureGroup creates a missing consumer group, which a production cluster may not do by itself.
+func (t *Target) ensureGroup(ctx context.Context, c *client.Client, group string) error {
+	if _, err := c.Admin().Group(ctx, group); !errors.Is(err, client.ErrNoGroup) {
+		return nil
+	}
+	return c.Admin().CreateGroup(ctx, t.Cluster, usualGroup(group))
 }
 
 // prepare creates the topic, waits until the route shows its queues, and lets every client know the route.

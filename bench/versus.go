@@ -116,7 +116,7 @@ func (v *Versus) Do(ctx context.Context) error {
 	if err == nil {
 		err = v.measure(ctx)
 	}
-	if err != nil && ctx.Err() != nil {
+	if err != nil && ctx.Err() != nil && !errors.Is(err, errDelivery) {
 		v.Incomplete = "it was interrupted"
 		return nil
 	}
@@ -195,7 +195,25 @@ func (s *Side) run(ctx context.Context, settings Settings) (*Run, error) {
 	return run, cmp.Or(err, ctx.Err())
 }
 
-// setUp creates the consumer group, which a production cluster may not do by itself.
+// runAccepted is run for a load that a working cluster takes at least in part.
+func (s *Side) runAccepted(ctx context.Context, settings Settings) (*Run, error) {
+	run, err := s.run(ctx, settings)
+	if err != nil {
+		return nil, err
+	}
+	return run, run.checkAccepted()
+}
+
+// checkAccepted returns an error if every send failed. That shows an outage or a full disk, not the cluster's speed.
+func (r *Run) checkAccepted() error {
+	if sent := r.Main(); sent.Errors == 0 || slices.ContainsFunc(sent.Series, func(p Point) bool { return p.Messages > 0 }) {
+		return nil
+	}
+	return fmt.Errorf("every send failed: %s", strings.Join(byFrequency(r.Failures), ", "))
+}
+
+// setUp creates the consumer group, which a production cluster may not do by itself. It deletes the backlog of a
+// comparison that was killed, which would be drained in place of the new one.
 func (v *Versus) setUp(ctx context.Context, side *Side) (string, error) {
 	c, err := side.Target.connect(reachTimeout)
 	if err != nil {
@@ -206,17 +224,18 @@ func (v *Versus) setUp(ctx context.Context, side *Side) (string, error) {
 		return "", err
 	}
 	side.Brokers = side.Target.DescribeBrokers(ctx)
+	_, backlog := side.Topics()
+	if _, err := c.RefreshRoute(ctx, backlog); err == nil {
+		return side.Description(), c.Admin().DeleteTopic(ctx, side.Target.Cluster, backlog)
+	}
 	return side.Description(), nil
 }
 
 func (v *Versus) warmUp(ctx context.Context, side *Side) (_ string, err error) {
 	side.WarmUpRates, side.Warm, err = WarmUp(v.Settings.WarmUpMax.Duration, func() (float64, error) {
-		run, err := side.run(ctx, v.load(side, 0, warmUpTrials))
+		run, err := side.runAccepted(ctx, v.load(side, 0, warmUpTrials))
 		if err != nil {
 			return 0, err
-		}
-		if run.Checks.Acked == 0 {
-			return 0, fmt.Errorf("every send failed: %s", strings.Join(byFrequency(run.Failures), ", "))
 		}
 		v.say("warm-up", side, rateText(run.delivered().Rate)+" msg/s")
 		return run.delivered().Rate, nil
@@ -229,8 +248,11 @@ func (v *Versus) warmUp(ctx context.Context, side *Side) (_ string, err error) {
 
 func (v *Versus) findCapacity(ctx context.Context, side *Side) (string, error) {
 	// Three quarters of the estimate probably hold and twice that does not, which leaves only the bisection.
-	search, _, err := (&CapacitySearch{SLO: v.Settings.SLO, Settings: v.load(side, math.Ceil(side.estimate()*3/4), 1), Run: side.run}).Do(ctx)
+	search, run, err := (&CapacitySearch{SLO: v.Settings.SLO, Settings: v.load(side, math.Ceil(side.estimate()*3/4), 1), Run: side.run}).Do(ctx)
 	if err := cmp.Or(err, ctx.Err()); err != nil {
+		return "", err
+	}
+	if err := run.checkAccepted(); err != nil {
 		return "", err
 	}
 	side.Searches = append(side.Searches, search)
@@ -278,7 +300,7 @@ func roundRate(rate float64) float64 {
 
 func (v *Versus) measureLatency(ctx context.Context, side *Side) (string, error) {
 	v.LiveRate = roundRate(v.estimates().Min / 2)
-	steady, err := side.run(ctx, v.load(side, v.LiveRate, steadyTrials))
+	steady, err := side.runAccepted(ctx, v.load(side, v.LiveRate, steadyTrials))
 	if err != nil {
 		return "", err
 	}
@@ -296,7 +318,7 @@ func (v *Versus) fillBacklog(ctx context.Context, side *Side) (string, error) {
 	_, s.Topic = side.Topics()
 	s.Kind, s.Messages, s.Warmup = Produce, v.Settings.Backlog, Duration{}
 	s.Duration.Duration += 2 * dueAt(s.Rate, s.Messages)
-	run, err := side.run(ctx, s)
+	run, err := side.runAccepted(ctx, s)
 	if err != nil {
 		return "", err
 	}

@@ -26,6 +26,9 @@ const (
 	latencyUnit = "µs"
 )
 
+// drainedShareMin is the share of the backlog that a drain must read. A few sends may fail in a fail-over.
+const drainedShareMin = 0.9
+
 // Results returns the figures that were measured on both sides.
 func (v *Versus) Results() (all []Result) {
 	add := func(figure, unit string, of func(*Side) []float64) {
@@ -116,7 +119,7 @@ func (v *Versus) Warnings() (all []string) {
 	if v.drainsWereTooShort() {
 		all = append(all, "the backlog was read within a second, which is too short for a verdict; raise --backlog")
 	}
-	ofA, ofB := v.Sides[0].warnings(), v.Sides[1].warnings()
+	ofA, ofB := v.Sides[0].warnings(v.Settings.Backlog), v.Sides[1].warnings(v.Settings.Backlog)
 	for _, text := range distinct(slices.Concat(ofA, ofB)) {
 		switch {
 		case !slices.Contains(ofB, text):
@@ -130,7 +133,7 @@ func (v *Versus) Warnings() (all []string) {
 	return all
 }
 
-func (s *Side) warnings() (all []string) {
+func (s *Side) warnings(backlog int64) (all []string) {
 	if !s.Warm && len(s.Searches) > 0 {
 		all = append(all, "the rate was not steady at the end of the warm-up, so the cluster may have been cold; raise --warmup-max")
 	}
@@ -141,6 +144,11 @@ func (s *Side) warnings() (all []string) {
 		if search.Note != "" {
 			all = append(all, search.Note)
 		}
+	}
+	read := SpreadOf(valuesOf(s.Drains, func(d Drain) float64 { return float64(d.Backlog.Main().Messages) }))
+	if read.Rounds > 0 && read.Min < drainedShareMin*float64(backlog) {
+		all = append(all, fmt.Sprintf("a drain read only %s of the %s messages; the others were refused, removed by retention, or not read in time",
+			count(int64(read.Min)), count(backlog)))
 	}
 	var failed int64
 	for _, d := range s.Drains {

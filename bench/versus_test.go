@@ -1,8 +1,11 @@
 package bench
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"fmt"
+	"net"
 	"strings"
 	"testing"
 	"time"
@@ -10,16 +13,20 @@ import (
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/benchname"
 	"github.com/raftmq/raftmq/internal/race"
+	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 func (c *testCluster) setQuota(topic string, limits admin.QuotaLimits) {
+	c.request(admin.CodeSetQuota, &admin.QuotaHeader{Subject: "Topic:" + topic, Limits: limits}, nil)
+}
+
+func (c *testCluster) request(code int32, header protocol.Header, body []byte) {
 	operator, err := new(c.target()).connect(0)
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	defer operator.Close()
-	quota := &admin.QuotaHeader{Subject: "Topic:" + topic, Limits: limits}
-	if err := admin.ChangeAll(c.t.Context(), operator, "", admin.Request(admin.CodeSetQuota, quota, nil)); err != nil {
+	if err := admin.ChangeAll(c.t.Context(), operator, "", admin.Request(code, header, body)); err != nil {
 		c.t.Fatal(err)
 	}
 }
@@ -118,6 +125,98 @@ func TestVersusEndsEarlyWithWhatItHas(t *testing.T) {
 			}
 		})
 	}
+}
+
+// briefVersus returns a comparison of one round, which calls event after the line of progress that begins with after.
+func (c *testCluster) briefVersus(after string, event func()) *Versus {
+	v := c.versus([2]float64{20, 20})
+	v.Settings.Rounds, v.Settings.Trial, v.Settings.Backlog = 1, seconds(1), 20
+	v.OnProgress = func(line string) {
+		if strings.HasPrefix(line, after) {
+			event()
+		}
+	}
+	return v
+}
+
+// refusedSends gives each send a request code that brokers do not know.
+type refusedSends struct{ net.Conn }
+
+func (c refusedSends) Write(b []byte) (int, error) {
+	return c.Conn.Write(bytes.ReplaceAll(b, []byte(`"code":310`), []byte(`"code":999`)))
+}
+
+// A cluster that begins to refuse all sends, as one with a full disk does, has not become slower.
+func TestVersusEndsWhenAClusterRefusesAllSends(t *testing.T) {
+	for _, phase := range []string{"capacity", "latency", "backlog"} {
+		inCluster(t, func(t *testing.T, c *testCluster) {
+			var v *Versus
+			v = c.briefVersus(phase, func() {
+				v.Sides[1].Target.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+					conn, err := v.Sides[0].Target.Dial(ctx, addr)
+					return refusedSends{conn}, err
+				}
+			})
+			if err := v.Do(t.Context()); err == nil || !strings.HasPrefix(v.Incomplete, phase+" of B (<B>): every send failed") {
+				t.Errorf("%s: %v", phase, err)
+			}
+		})
+	}
+}
+
+func TestAnInterruptedVersusReportsAFailedDeliveryCheck(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *testCluster) {
+		ctx, interrupt := context.WithCancel(t.Context())
+		defer interrupt()
+		v := c.briefVersus("capacity      A", func() {
+			group := usualGroup((&Side{Letter: "B"}).Group())
+			group.ConsumeEnable = false
+			c.request(protocol.CodeUpdateAndCreateSubscriptionGroup, nil, group.Encode())
+			time.AfterFunc(10*time.Second, interrupt)
+		})
+		if err := v.Do(ctx); err == nil || ctx.Err() == nil || !strings.Contains(v.Incomplete, "could not be checked") {
+			t.Errorf("%q, %v", v.Incomplete, err)
+		}
+	})
+}
+
+func TestVersusDoesNotDrainWhatAKilledComparisonLeft(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *testCluster) {
+		v := c.briefVersus("", func() {})
+		_, backlog := v.Sides[0].Topics()
+		c.do(Settings{Kind: Produce, Topic: backlog, Size: 1000, Queues: 1, Messages: 50})
+		if err := v.Do(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if read := v.Sides[0].Drains[0].Backlog.Main(); read.Bytes != v.Settings.Backlog*int64(v.Settings.Size) {
+			t.Errorf("drained %d messages with %d bytes", read.Messages, read.Bytes)
+		}
+	})
+}
+
+// The backlog does not hold the log, so retention may remove it.
+func TestVersusWarnsOfABacklogThatWasNotRead(t *testing.T) {
+	side := func(letter string, read int64) *Side {
+		run := &Run{Streams: []Stream{{Messages: read, Seconds: 2}}}
+		return &Side{Letter: letter, Drains: []Drain{{Backlog: run, Live: run}}}
+	}
+	v := Versus{Settings: VersusSettings{Backlog: 100}, Sides: [2]*Side{side("A", 99), side("B", 30)}}
+	if got := v.Warnings(); len(got) != 1 || !strings.HasPrefix(got[0], "B: a drain read only 30 of the 100 messages") {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestRunsCreateTheConsumerGroupThatTheClusterDoesNot(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *testCluster) {
+		pause(t.Context(), 5*time.Second) // virtual; the feature level has risen then
+		c.request(protocol.CodeUpdateBrokerConfig, nil, []byte("autoCreateSubscriptionGroup=false"))
+		for i, kind := range []Kind{EndToEnd, Failover, Consume} {
+			run := c.do(Settings{Kind: kind, Group: fmt.Sprint(benchname.Base, "-", i), Queues: 1, Rate: 10, Duration: seconds(1)})
+			if err := run.checkDelivery(); err != nil || run.delivered().Messages == 0 {
+				t.Errorf("%s: %v, %v", kind, run.Failures, err)
+			}
+		}
+	})
 }
 
 // Invariant 8.
