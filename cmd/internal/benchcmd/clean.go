@@ -43,7 +43,8 @@ func newBenchClean(env command.Environment) *cobra.Command {
 raftmq-bench-mixed-17, with their messages, offsets and retries.
 
 If you gave a benchmark a --topic or --consumer-group, give this command the same. It then lists the names that
-the tool derives from yours, and asks before it deletes them.`,
+the tool derives from yours, and asks before it deletes them. It keeps a topic that another consumer group reads,
+and a consumer group that reads another topic.`,
 		Example: "  raftmq bench clean --dry-run\n  raftmq bench clean\n  raftmq bench clean --topic load-test",
 		Args:    command.Usage(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -69,6 +70,9 @@ the tool derives from yours, and asks before it deletes them.`,
 func (f *cleanFlags) clean(cmd *cobra.Command, c *client.Client) error {
 	found, err := f.find(cmd.Context(), c)
 	if err != nil {
+		return err
+	}
+	if found, err = f.withoutApplications(cmd, c, found); err != nil {
 		return err
 	}
 	if found.DryRun = f.dryRun; f.dryRun {

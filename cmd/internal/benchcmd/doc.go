@@ -12,7 +12,7 @@
 // RocketMQ's benchmark scripts before the command line is parsed.
 //
 // versus.go compares two running clusters, merge.go adds up the reports of several generators, and clean.go deletes
-// what benchmarks have created.
+// what benchmarks have created, unless applications use it (clean_keep.go).
 //
 // # Concurrency
 //

@@ -42,6 +42,20 @@ func TestBenchmarksLeaveNothingBehind(t *testing.T) {
 		}
 		wantOnlyTheUsers(t)
 	})
+	t.Run("names that applications use", func(t *testing.T) {
+		for topic, group := range map[string]string{"orders": "shipping", "orders-large": "load-2", "other": "load-2", "orders-1KiB": "load"} {
+			c.MustClient("bench", "produce", "-t", topic, "--queues", "1", "--messages", "1", "--timeout", "1m")
+			c.MustClient("bench", "consume", "-t", topic, "-g", group, "--ordered", "--timeout", "1m") // which stores offsets
+		}
+		r := c.Client("bench", "clean", "-t", "orders", "-g", "load", "--yes")
+		for _, want := range []string{
+			"keeping topic orders:", "keeping topic orders-large:", "keeping consumer group load-2:", "deleted 1 topic and 1 consumer group",
+		} {
+			if !strings.Contains(r.Stdout+r.Stderr, want) {
+				t.Errorf("got %+v, want %q", r, want)
+			}
+		}
+	})
 	t.Run("an interrupted comparison", func(t *testing.T) {
 		cmd := exec.CommandContext(t.Context(), commandtest.Program(t), "bench", "versus", c.Namesrv, c.Dir, "--duration", "1s", "--size", "24",
 			"--timeout", "1m", "--out", filepath.Join(t.TempDir(), "report.html"))
