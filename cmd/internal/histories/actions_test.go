@@ -43,6 +43,7 @@ var actions = map[string]action{
 	"short-retention":  {do: (*history).shortRetention, after: "plain|kept|light"},
 	"resubscribe":      {do: (*history).changeSubscriptions},
 	shareWork:          {do: (*history).shareWork},
+	shortDisks:         {do: (*history).shortenDisks},
 	canary:             {do: (*history).runCanary},
 	monitor:            {do: (*history).monitor},
 	"pause-consumer":   {do: (*history).pauseConsumer},

@@ -1,6 +1,7 @@
 package histories
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"path"
@@ -18,8 +19,11 @@ const (
 	wrongClock = "wrong-clock"
 )
 
-// hardware is the disk and the clock of a machine. Both fields are durations.
-type hardware struct{ fsyncTime, clockAhead atomic.Int64 }
+// hardware is the disk and the clock of a machine.
+type hardware struct {
+	fsyncTime, clockAhead atomic.Int64 // durations
+	freeBytes             atomic.Int64 // if not 0, what the disk reports
+}
 
 func (h *hardware) now() time.Time { return time.Now().Add(time.Duration(h.clockAhead.Load())) }
 
@@ -36,6 +40,11 @@ type slowFile struct {
 
 func (s slowFS) Create(name string) (vfs.File, error)        { return s.open(name, s.FS.Create) }
 func (s slowFS) OpenReadWrite(name string) (vfs.File, error) { return s.open(name, s.FS.OpenReadWrite) }
+
+func (s slowFS) Usage(dir string) (total, free int64, err error) {
+	total, free, err = s.FS.Usage(dir)
+	return total, cmp.Or(s.freeBytes.Load(), free), err
+}
 
 func (s slowFS) open(name string, open func(string) (vfs.File, error)) (vfs.File, error) {
 	f, err := open(name)

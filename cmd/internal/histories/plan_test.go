@@ -31,6 +31,9 @@ const (
 	// Nor is the action share-work. It ends every fourth plan.
 	shareWork      = "share-work"
 	shareWorkEvery = 4
+	// Nor is the action short-disks, after which consumed messages are gone. It ends every third plan that has no tier.
+	shortDisks      = "short-disks"
+	shortDisksEvery = 3
 	// Nor is the action monitor. It ends every plan.
 	monitor = "monitor"
 )
@@ -78,7 +81,9 @@ func draw(seed uint64, excluded []exclusion) (p plan) {
 			}
 		}
 	}
-	drawn := slices.DeleteFunc(names(actions), func(name string) bool { return name == canary || name == shareWork || name == monitor })
+	drawn := slices.DeleteFunc(names(actions), func(name string) bool {
+		return name == canary || name == shareWork || name == shortDisks || name == monitor
+	})
 	for n := 0; n < actionsPerPlan; {
 		if name := oneOf(rng, drawn); p.has(actions[name].after) && add(name) {
 			if n++; rng.IntN(3) > 0 && !actions[name].disaster {
@@ -91,6 +96,9 @@ func draw(seed uint64, excluded []exclusion) (p plan) {
 	}
 	if seed%shareWorkEvery == 3 {
 		add(shareWork, oneOf(rng, names(faults)))
+	}
+	if seed%shortDisksEvery == 2 && !p.has(tier) && !p.has("broadcast") { // broadcasting consumers hold log only while connected
+		add(shortDisks, oneOf(rng, []string{"crash", "crash-all", "partition"}))
 	}
 	add(monitor, monitoredFaults[seed%uint64(len(monitoredFaults))])
 	return p

@@ -129,6 +129,9 @@ func initialConfig(w *world, p plan) config.Config {
 		}
 		store.CommitlogFileSize, store.BoundarySize, store.TailCache = config.MiB, config.MiB, config.MiB
 		store.DiskReserve, store.DiskFreeMin = 4*config.MiB, 0
+		if p.has(shortDisks) {
+			store.DiskFreeMin = diskFreeMin
+		}
 	}
 	if p.has(tier) {
 		c.Tier.Directory, c.Tier.Interval, c.Tier.LocalRetention = filepath.Join(filepath.Dir(file), "bucket"), tierInterval, time.Minute

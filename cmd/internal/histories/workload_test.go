@@ -128,7 +128,7 @@ func (t *topic) send(ctx context.Context, c *client.Client, producer *client.Pro
 	}
 	result, err := producer.SendTo(ctx, q, m)
 	if err == nil && t.kind == "transactional" {
-		err = commit(ctx, c, result)
+		err = endTransaction(ctx, c, result, message.FlagCommit)
 	}
 	return q.Broker, err
 }
@@ -148,14 +148,14 @@ func writeQueues(route *client.Route) (queues []client.Queue) {
 	return queues
 }
 
-func commit(ctx context.Context, c *client.Client, half client.SendResult) error {
+func endTransaction(ctx context.Context, c *client.Client, half client.SendResult, outcome int32) error {
 	_, position, err := message.ParseOffsetID(half.OffsetID)
 	if err != nil {
 		return err
 	}
 	_, err = c.Invoke(ctx, half.Addr, protocol.CodeEndTransaction, &protocol.EndTransactionHeader{
 		Topic: half.Queue.Topic, ProducerGroup: half.Queue.Topic, HalfOffset: int64(half.QueueOffset), Position: int64(position),
-		Outcome: message.FlagCommit, MsgID: half.UniqueID,
+		Outcome: outcome, MsgID: half.UniqueID,
 	}, nil)
 	return err
 }
