@@ -91,7 +91,7 @@ type directory struct {
 	dir  string
 	lock io.Closer
 
-	changing chan struct{}            // full, over the I/O, while the identity is changed
+	changing chan struct{}            // full, over the I/O, while the identity or the quarantine mark is changed
 	id       atomic.Pointer[identity] // replaced whole, and read while the disk hangs: everybody asks who this member is
 }
 

@@ -27,6 +27,8 @@ type quarantineMark struct {
 func (d *directory) quarantine(why error, logger hclog.Logger) error {
 	written := make(chan error, 1)
 	go func() {
+		d.changing <- struct{}{} // concurrent writers would share a temporary file
+		defer func() { <-d.changing }()
 		mark := quarantineMark{Since: time.Now().UTC().Truncate(time.Second), Reason: why.Error()}
 		if superseded := (*supersededError)(nil); errors.As(why, &superseded) {
 			mark.Successor = superseded.successor
