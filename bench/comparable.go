@@ -8,7 +8,7 @@ import (
 
 const (
 	// jvmWarmUp is the load after which a JVM has compiled most of its busy code.
-	jvmWarmUp = time.Minute
+	jvmWarmUp = 2 * time.Minute
 	// A run was not steady if its first and last third differ by more than these factors.
 	rateDriftMax, latencyDriftMax = 1.25, 2
 )

@@ -15,14 +15,14 @@ const (
 )
 
 // WarmUp takes samples of a system's rate until they are steady, or limit has passed. It takes at least one. A rate of
-// 0 is never steady.
-func WarmUp(limit time.Duration, sample func() (rate float64, err error)) (rates []float64, steady bool, err error) {
+// 0 is never steady, nor is any before the time least: a JVM's rate can stay low and flat while it compiles.
+func WarmUp(least, limit time.Duration, sample func() (rate float64, err error)) (rates []float64, steady bool, err error) {
 	for began := time.Now(); ; {
 		rate, err := sample()
 		if err != nil {
 			return rates, false, err
 		}
-		if rates = append(rates, rate); len(rates) >= steadySamples {
+		if rates = append(rates, rate); len(rates) >= steadySamples && time.Since(began) >= least {
 			last := SpreadOf(rates[len(rates)-steadySamples:])
 			steady = last.Min > 0 && last.factor() <= steadyFactor
 		}
@@ -30,6 +30,16 @@ func WarmUp(limit time.Duration, sample func() (rate float64, err error)) (rates
 			return rates, steady, nil
 		}
 	}
+}
+
+// keepsRising reports whether each of several rounds had a clearly higher rate than the one before.
+func keepsRising(rates []float64) bool {
+	for i := 1; i < len(rates); i++ {
+		if rates[i] <= steadyFactor*rates[i-1] {
+			return false
+		}
+	}
+	return len(rates) >= roundsMin
 }
 
 // Turns returns the systems in the order in which they are measured in a round, counted from 0. Every other round is

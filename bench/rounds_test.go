@@ -11,16 +11,18 @@ import (
 func TestWarmUpLastsUntilTheRateIsSteady(t *testing.T) {
 	for name, tt := range map[string]struct {
 		rates  []float64
+		least  time.Duration
 		steady bool
 	}{
-		"a warm system":                {[]float64{100, 104, 98}, true},
-		"one that pauses on its climb": {[]float64{10, 50, 52, 100, 103, 101}, true},
-		"one that never settles":       {[]float64{10, 20, 30, 40, 50, 60, 70}, false},
-		"one that takes nothing":       {make([]float64, 7), false},
+		"a warm system":                {[]float64{100, 104, 98}, 0, true},
+		"a JVM with a long plateau":    {[]float64{10, 10, 10, 100, 103, 101}, 4 * time.Second, true},
+		"one that pauses on its climb": {[]float64{10, 50, 52, 100, 103, 101}, 0, true},
+		"one that never settles":       {[]float64{10, 20, 30, 40, 50, 60, 70}, 0, false},
+		"one that takes nothing":       {make([]float64, 7), 0, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
-			rates, steady, err := WarmUp(7*time.Second, func() (float64, error) {
+			rates, steady, err := WarmUp(tt.least, 7*time.Second, func() (float64, error) {
 				defer time.Sleep(time.Second)
 				return tt.rates[time.Since(began)/time.Second], nil
 			})
@@ -28,6 +30,18 @@ func TestWarmUpLastsUntilTheRateIsSteady(t *testing.T) {
 				t.Errorf("%s: steady %t after %v, %v", name, steady, rates, err)
 			}
 		})
+	}
+}
+
+func TestARisingCapacityShowsAColdCluster(t *testing.T) {
+	for capacities, want := range map[[3]float64]bool{{100, 130, 170}: true, {100, 105, 130}: false, {130, 100, 170}: false, {0, 0, 0}: false} {
+		side := &Side{Warm: true}
+		for _, best := range capacities {
+			side.Searches = append(side.Searches, &Search{Best: best})
+		}
+		if got := side.warnings(0); (len(got) > 0) != want {
+			t.Errorf("%v: the warnings are %q", capacities, got)
+		}
 	}
 }
 
@@ -44,6 +58,7 @@ func TestVerdicts(t *testing.T) {
 		{rateUnit, []float64{95, 100, 195}, []float64{190, 200, 210}, "no difference"},
 		{rateUnit, []float64{70, 100, 105}, []float64{110, 120, 130}, "no difference"},
 		{rateUnit, []float64{0, 100, 105}, []float64{110, 110, 110}, "no difference"},
+		{rateUnit, []float64{10, 29, 59}, []float64{169, 188, 195}, "the rounds vary too much to tell"},
 		{rateUnit, []float64{0, 0, 20}, []float64{900, 900, 900}, "B is better"},
 		{rateUnit, []float64{100, 100, 100}, []float64{104, 104, 104}, "no difference"},
 		{rateUnit, []float64{0, 0, 0}, []float64{0, 0, 0}, "no difference"},

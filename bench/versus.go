@@ -232,7 +232,11 @@ func (v *Versus) setUp(ctx context.Context, side *Side) (string, error) {
 }
 
 func (v *Versus) warmUp(ctx context.Context, side *Side) (_ string, err error) {
-	side.WarmUpRates, side.Warm, err = WarmUp(v.Settings.WarmUpMax.Duration, func() (float64, error) {
+	var least time.Duration
+	if slices.ContainsFunc(side.Brokers, Broker.isRocketMQ) {
+		least = jvmWarmUp
+	}
+	side.WarmUpRates, side.Warm, err = WarmUp(least, v.Settings.WarmUpMax.Duration, func() (float64, error) {
 		run, err := side.runAccepted(ctx, v.load(side, 0, warmUpTrials))
 		if err != nil {
 			return 0, err

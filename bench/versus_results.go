@@ -26,6 +26,9 @@ const (
 	latencyUnit = "µs"
 )
 
+// clearGap is the factor between the ranges of two sides above which it would be wrong to call them equal.
+const clearGap = 1.5
+
 // drainedShareMin is the share of the backlog that a drain must read. A few sends may fail in a fail-over.
 const drainedShareMin = 0.9
 
@@ -35,7 +38,7 @@ func (v *Versus) Results() (all []Result) {
 		if r := (Result{Figure: figure, Unit: unit, A: SpreadOf(of(v.Sides[0])), B: SpreadOf(of(v.Sides[1]))}); min(r.A.Rounds, r.B.Rounds) > 0 {
 			r.Better, r.Verdict = r.judge()
 			for _, side := range v.Sides {
-				if isWorse := r.Better != "" && r.Better != side.Letter; isWorse && !side.Warm {
+				if isWorse := r.Better != "" && r.Better != side.Letter; isWorse && (!side.Warm || keepsRising(side.capacities())) {
 					r.Verdict += ", but " + side.Letter + " may be cold"
 				}
 			}
@@ -88,6 +91,8 @@ func (r Result) judge() (better, verdict string) {
 	switch {
 	case min(high.Rounds, low.Rounds) < roundsMin:
 		return "", "too few rounds to tell"
+	case !high.exceeds(low) && high.Min > clearGap*low.Max:
+		return "", "the rounds vary too much to tell"
 	case !high.exceeds(low):
 		return "", "no difference"
 	case low.Median == 0:
@@ -137,7 +142,9 @@ func (s *Side) warnings(backlog int64) (all []string) {
 	if !s.Warm && len(s.Searches) > 0 {
 		all = append(all, "the rate was not steady at the end of the warm-up, so the cluster may have been cold; raise --warmup-max")
 	}
-	if c := s.capacity(); c.Max > 2*c.Min {
+	if keepsRising(s.capacities()) {
+		all = append(all, "the capacity rose in every round, so the cluster may still have been warming up")
+	} else if c := s.capacity(); c.Max > 2*c.Min {
 		all = append(all, "the capacity varied more than twofold between the rounds; raise --duration or --slo")
 	}
 	for _, search := range s.Searches {
