@@ -253,10 +253,10 @@ func (s *State) SkipHole(k consumequeue.Key, from offset.Queue) offset.Queue {
 }
 
 // HolesFrom returns how many queue offsets of queue k, from the given one on, belong to messages that compaction has
-// removed.
+// removed, or to ended transactions that were not carried forward.
 func (s *State) HolesFrom(k consumequeue.Key, from offset.Queue) int64 {
 	table, isCompacted := s.copiesOf(k)
-	if !isCompacted {
+	if !isCompacted && !s.carriesWithHoles(k) {
 		return 0
 	}
 	sparse := s.sparse(k)
