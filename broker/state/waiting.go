@@ -21,7 +21,12 @@ type Waiting uint8
 const (
 	HalfMessages  Waiting = 1 // pending until their transaction ends
 	TimedMessages Waiting = 2 // scheduled messages, pending until their delivery time
-	waitingLast           = TimedMessages
+
+	// DiscardedMessages are those of message.CheckMaxTimeTopic, by ordinal. They are open until they are resumed, but
+	// expire like any message. It needs LevelProgress.
+	DiscardedMessages Waiting = 3
+
+	waitingLast = DiscardedMessages
 )
 
 // waitingBlock says of each message whether its wait has ended, and how often the producers of a half message were
@@ -45,7 +50,7 @@ const tableWaiting uint8 = 11
 type waitingTable [waitingLast + 1]*waitingList
 
 var waitingOf = registerTable(
-	tableSpec{table: tableWaiting, name: "waiting", key: "u8 what they wait for: 1 half messages, 2 timed ones; i64 number of a block of 256 queue offsets",
+	tableSpec{table: tableWaiting, name: "waiting", key: "u8 what they wait for: 1 half messages, 2 timed ones, 3 discarded ones; i64 number of a block of 256 queue offsets",
 		value: "32 bytes, a bit for each that has ended; 256 bytes, how often each was checked, left out if none was. Nothing: this block and all before it have ended"},
 	func() *waitingTable {
 		t := &waitingTable{}

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/remoting/message"
+	"github.com/raftmq/raftmq/remoting/protocol"
 	"github.com/raftmq/raftmq/test/simcluster"
 )
 
@@ -139,7 +140,53 @@ func TestACarriedTransactionKeepsItsAge(t *testing.T) {
 			}
 		}
 		if s := w.g.State(); s.Range(consumequeue.Key{Topic: s.Topic(message.CheckMaxTimeTopic).ID}).Max != 1 {
-			t.Error("the half message was not kept for the operator")
+			t.Fatal("the half message was not kept for the operator")
+		}
+		w.checkResumedOnce(half)
+	})
+}
+
+// onlyMessage returns the one message that a topic has.
+func (w *waiting) onlyMessage(topic string) *message.Message {
+	var all []*message.Message
+	w.Must(w.g.Leader().Broker().Inspector().Before(topic, -1, time.Time{}, 2, func(m *message.Message) { all = append(all, m) }))
+	if len(all) != 1 {
+		w.T.Fatalf("%d messages of %s are listed", len(all), topic)
+	}
+	return all[0]
+}
+
+// checkResumedOnce resumes and commits a discarded transaction, and tries again when that has left the log.
+func (w *waiting) checkResumedOnce(half client.SendResult) {
+	w.Must(w.traffic(diskMiB * mib))
+	discarded := w.onlyMessage(message.CheckMaxTimeTopic)
+	resume := func() error {
+		h := protocol.ResumeCheckHeader{Topic: quiet, MsgID: message.OffsetID(discarded.StoreHost, discarded.PhysicalOffset)}
+		_, err := w.Client.Invoke(w.Ctx, w.g.Leader().Address, protocol.CodeResumeCheckHalfMessage, &h, nil)
+		return err
+	}
+	w.Must(resume())
+	again := w.onlyMessage(message.HalfTopic)
+	half.QueueOffset, half.OffsetID = again.QueueOffset, message.OffsetID(again.StoreHost, again.PhysicalOffset)
+	w.Must(w.end(w.g, half, message.FlagCommit))
+	w.Must(w.traffic(diskMiB * mib))
+	w.Nodes[0].Restart()
+	w.Pass(35 * time.Second)
+	w.Refused(resume(), "resumed already")
+}
+
+// The ended transactions behind a carried one are holes, which neither count nor hide it.
+func TestACarriedTransactionIsListed(t *testing.T) {
+	simulate(t, oneMember, func(c *cluster) {
+		w := c.startWaiting()
+		w.add()
+		c.Must(w.traffic(diskMiB * mib))
+		if m := w.onlyMessage(message.HalfTopic); m.QueueOffset != w.open[0].QueueOffset {
+			t.Errorf("half message %d is listed", m.QueueOffset)
+		}
+		pending, err := w.g.Leader().Broker().Inspector().Waiting(10)
+		if c.Must(err); len(pending.First) != 2 {
+			t.Errorf("pending are %+v", pending)
 		}
 	})
 }
