@@ -36,6 +36,7 @@ func TestWhatWaitsLeavesTheReserveOfAFullDisk(t *testing.T) {
 	disk := &fullDisk{}
 	space := func() commitlog.Space { return commitlog.Space{Preallocated: int64(room - disk.bytes)} }
 	w := Pending{Writer: NewWriter(disk, clock.NewStore(time.Now), space, nil), Kind: state.TimedMessages}
+	w.State = state.New(state.Options{})
 	w.Writer.Headroom.Update(DiskCheck{Front: LogFront{End: 100, PendingBytes: front}, Low: true})
 	for _, c := range []struct {
 		original offset.Physical
