@@ -148,6 +148,7 @@ func (c refusedSends) Write(b []byte) (int, error) {
 
 // A cluster that begins to refuse all sends, as one with a full disk does, has not become slower.
 func TestVersusEndsWhenAClusterRefusesAllSends(t *testing.T) {
+	race.SkipLong(t)
 	for _, phase := range []string{"capacity", "latency", "backlog"} {
 		inCluster(t, func(t *testing.T, c *testCluster) {
 			var v *Versus
@@ -181,6 +182,7 @@ func TestAnInterruptedVersusReportsAFailedDeliveryCheck(t *testing.T) {
 }
 
 func TestVersusDoesNotDrainWhatAKilledComparisonLeft(t *testing.T) {
+	race.SkipLong(t)
 	inCluster(t, func(t *testing.T, c *testCluster) {
 		v := c.briefVersus("", func() {})
 		_, backlog := v.Sides[0].Topics()
