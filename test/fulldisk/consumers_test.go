@@ -65,7 +65,7 @@ func TestPopConsumersDrainAFullDisk(t *testing.T) {
 			}
 			c.Pass(200 * time.Millisecond)
 		}
-		if free := c.Nodes[0].FreeBytes(); free > 7*mib {
+		if free := c.Nodes[0].FreeBytes(); free > 11*mib { // besides the reserve, one interval each for consuming and for copying
 			c.T.Errorf("sends are refused with %d bytes free", free)
 		}
 		if g.Leader().Broker().Status().Raft.DiskFull == "" {

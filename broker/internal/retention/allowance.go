@@ -21,8 +21,6 @@ type allowance struct {
 	consuming int64
 	// carrying is for a pass that carries all kept messages, which loses room as that of compaction does.
 	carrying int64
-	// optional is the same for the messages that need not be carried (promise.go). Sends may take it.
-	optional int64
 	// releasing is for delivering the pending messages that were carried, if those behind them are not to follow.
 	releasing int64
 	// pass is for a pass of compaction over the log. Copies are larger than their originals, and each new key enlarges
@@ -56,13 +54,13 @@ func (t *Cleaner) countAllowance(l Limits, v *LogView, space commitlog.Space, ro
 		return
 	}
 	var err error
-	var consuming, carrying, optional, pass, successor int64
+	var consuming, carrying, pass, successor int64
 	frontBytes := int64(min(t.front.End, v.next) - v.first)
 	if l.keepUnread && v.archive == nil && room < l.free+2*frontBytes*logs {
 		consuming, err = t.backlog.BytesToConsume(t.front.End)
 	}
 	if err == nil && l.carries(t.state) && room < l.free+int64(v.next-v.first) {
-		carrying, optional, err = t.carryGrowth(l, v)
+		carrying, err = t.carryGrowth(l, v)
 	}
 	if err == nil && t.state.Survivors().InUse() && room < l.free+4*int64(v.next-v.first) {
 		pass, err = a.bytesForPass(t.node, t.compactor, l, v, space)
@@ -76,7 +74,7 @@ func (t *Cleaner) countAllowance(l Limits, v *LogView, space commitlog.Space, ro
 		return
 	}
 	a.consuming = max(min(consuming, frontBytes)-space.ReserveBytes/4/logs, 0) // diskspace.Unblocking has that quarter to itself
-	a.carrying, a.optional, a.pass = carrying, optional, max(pass-t.front.PendingBytes, 0)
+	a.carrying, a.pass = carrying, max(pass-t.front.PendingBytes, 0)
 	a.unwrittenIndex = min(t.compactor.IndexGrowth(0), a.pass)
 	if pass == 0 && t.front.PendingBytes > 0 { // copies of any other kind can have the key index written too
 		a.carrying += t.compactor.IndexGrowth(0)
@@ -91,29 +89,19 @@ func (t *Cleaner) countAllowance(l Limits, v *LogView, space commitlog.Space, ro
 
 // carryGrowth estimates by how much the use of the disk grows if the unread, delay-level and half messages are carried
 // for the first time.
-func (t *Cleaner) carryGrowth(l Limits, v *LogView) (required, optional int64, err error) {
+func (t *Cleaner) carryGrowth(l Limits, v *LogView) (int64, error) {
 	kept, err := t.backlog.Holders()
-	beyondMax := max(kept.Messages-carriedMax, 0)
 	messages := min(kept.Messages, carriedMax) - t.state.Carried().Len()
 	if pending, _ := t.pending.count(); err == nil && pending > 0 && t.carriesPending(l) {
 		var size int64
 		size, err = t.pending.bytesBefore(v.next, false)
 		messages, kept.Messages, kept.Bytes = messages+pending, kept.Messages+pending, kept.Bytes+size
 	}
-	if messages <= 0 || err != nil {
-		return 0, 0, err
+	if messages <= 0 {
+		return 0, err
 	}
-	growth := func(messages int64) int64 {
-		intervals := kept.Bytes / kept.Messages * messages / l.interval(v)
-		return t.compactor.CarryGrowth(messages, intervals/2) // the average copy precedes half of their snapshots
-	}
-	var leftOut int64
-	if most := l.promised(v).backlogMax; most > 0 && kept.Bytes > most {
-		unread, _ := t.backlog.UnreadBefore(v.next) // after an error, none is left out
-		leftOut = max(t.shorten(unread, most)-beyondMax-t.state.Carried().Len(), 0)
-	}
-	required = growth(max(messages-leftOut, 0))
-	return required, growth(messages) - required, nil
+	intervals := kept.Bytes / kept.Messages * messages / l.interval(v)
+	return t.compactor.CarryGrowth(messages, intervals/2), err // the average copy precedes half of their snapshots
 }
 
 // bytesForPass returns the most by which the use of the disk grows while the intervals are compacted and removed in

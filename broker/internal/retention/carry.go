@@ -51,9 +51,6 @@ func (t *Cleaner) unreadBytes(l Limits, end offset.Physical) (size int64, ok boo
 	if err != nil {
 		return 0, false, err
 	}
-	if l.backlogMax > 0 {
-		t.shorten(unread, l.backlogMax)
-	}
 	_, pendingCopies := t.pending.count()
 	return t.compactor.CarryCost(unread, end, max(carriedMax+pendingCopies-t.state.Carried().Len(), 0))
 }
@@ -85,9 +82,6 @@ func (t *Cleaner) canFreeSegment(l Limits, v *LogView) bool {
 		end = v.Boundaries[i].End
 	}
 	size, _, err := t.bytesToCopy(l, v, end)
-	if required, _, _ := t.bytesToCopy(l.promised(v), v, end); required < size { // these must leave room for the next front
-		size = max(size, t.count.bytes) + t.allowance.optional
-	}
 	return err == nil && t.headroom.Allows(t.front.Begin, int(size))
 }
 

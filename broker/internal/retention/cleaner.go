@@ -183,7 +183,7 @@ func (t *Cleaner) decide(ctx context.Context) (removed int64) {
 		t.copied, t.count.took = false, 0
 		if _, _ = t.view(); removed > 0 {
 			var pause time.Duration
-			if t.count.bytes*copyFactor > removed { // further copies would take the room of sends
+			if t.front.PendingBytes*copyFactor > removed { // further copies would take the room of sends
 				pause = freeingPause
 			}
 			time.AfterFunc(pause, t.headroom.CheckDue.Ring)

@@ -19,13 +19,12 @@ const recountPauseFactor = 10
 
 // frontCount is the last count of the copies that empty the front.
 type frontCount struct {
-	bytes    int64
-	required int64           // the part for which sends leave room, see Limits.promised
-	isFinal  bool            // all of that log had been applied
-	end      offset.Physical // of the log that was counted
-	logEnd   offset.Physical
-	at       time.Time
-	took     time.Duration
+	bytes   int64
+	isFinal bool            // all of that log had been applied
+	end     offset.Physical // of the log that was counted
+	logEnd  offset.Physical
+	at      time.Time
+	took    time.Duration
 }
 
 // isDue reports whether to count again, now that the front ends at end and the log at logEnd.
@@ -66,10 +65,6 @@ func (t *Cleaner) countFront(l Limits, v *LogView, end offset.Physical, room int
 		applied += v.Boundaries[n-1].End
 	}
 	size, _, err := t.bytesToCopy(l, v, end)
-	required := size
-	if err == nil && size > 0 && l.carries(t.state) {
-		required, _, err = t.bytesToCopy(l.promised(v), v, end)
-	}
 	if err != nil {
 		return err
 	}
@@ -84,8 +79,7 @@ func (t *Cleaner) countFront(l Limits, v *LogView, end offset.Physical, room int
 		}
 		size = max(most, withSnapshots(others))
 	}
-	t.count = frontCount{bytes: size, required: min(size, withSnapshots(required)), isFinal: end <= applied,
-		end: end, logEnd: v.next, at: time.Now(), took: time.Since(began)}
+	t.count = frontCount{bytes: size, isFinal: end <= applied, end: end, logEnd: v.next, at: time.Now(), took: time.Since(began)}
 	return nil
 }
 
@@ -108,7 +102,7 @@ func (t *Cleaner) measureFront(l Limits, v *LogView, disks diskspace.Group, full
 			return err
 		}
 	}
-	front.PendingBytes = t.count.required
+	front.PendingBytes = t.count.bytes
 	uncounted := max(int64(end-max(t.count.end, v.first)), 0)
 	hasPending, err := t.hasPending(l, v)
 	if err != nil {
@@ -132,8 +126,8 @@ func (t *Cleaner) measureFront(l Limits, v *LogView, disks diskspace.Group, full
 		Front: front, Low: diskFull || (known && room < front.PendingBytes), FullRemark: fullRemark, FreeKnown: known, HasPending: hasPending,
 		SpareBytes: spare, RecheckBytes: recheck, IntervalBytes: l.interval(v), PromisedBytes: tightest.Promised + a.consuming + a.carrying,
 	})
-	if v.headroomBytes = t.count.bytes + a.optional + a.headroomBytes(); l.keepUnread {
-		v.headroomBytes += t.count.bytes // for the sends that arrive while the copies are made
+	if v.headroomBytes = front.PendingBytes + a.headroomBytes(); l.keepUnread {
+		v.headroomBytes += front.PendingBytes // for the sends that arrive while the copies are made
 	}
 	return nil
 }

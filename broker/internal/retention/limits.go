@@ -36,8 +36,7 @@ type Limits struct {
 	between int64           // bytes from one boundary to the next
 	at      []time.Duration // times of day when what is too old goes, each for an hour; none: at once
 
-	keepUnread bool  // lack of disk space removes no unread message
-	backlogMax int64 // bytes of each queue that count as unread, see promised
+	keepUnread bool // lack of disk space removes no unread message
 }
 
 // limitsOf returns the limits that apply now.
