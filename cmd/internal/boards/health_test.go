@@ -78,13 +78,14 @@ func judge(t *testing.T, series map[string]string) []health.Finding {
 		return nil
 	}
 	now := func(metric string) int64 { return int64(window(metric, time.Minute)[0]) }
-	free, reserve := now("raftmq_disk_free_bytes"), now("raftmq_disk_reserve_bytes")
-	member := health.Member{Serving: true, DiskTotal: 1 << 40, DiskFree: free, DiskReserve: reserve,
+	free, reserve, setAside := now("raftmq_disk_free_bytes"), now("raftmq_disk_reserve_bytes"), now("raftmq_disk_set_aside_bytes")
+	member := health.Member{Serving: true, DiskTotal: 1 << 40, DiskFree: free, DiskReserve: reserve, DiskSetAside: setAside,
 		Stalled: time.Duration(now("raftmq_storage_stalled_seconds")) * time.Second}
 	deadLetters := window("rocketmq_send_to_dlq_messages_total", limits.DeadLetterWindow)
 	return slices.Concat(
 		health.CheckNodes([]health.Group{{Leader: &member, Members: []health.Member{member}}}),
-		limits.CheckDiskTrend("g", health.Disk{Free: free, Reserve: reserve, History: window("raftmq_disk_free_bytes", limits.DiskWindow), Step: time.Minute}),
+		limits.CheckDiskTrend("g", health.Disk{Free: free, Reserve: reserve, SetAside: setAside,
+			History: window("raftmq_disk_free_bytes", limits.DiskWindow), Step: time.Minute}),
 		limits.CheckBackup("g", time.Unix(now("raftmq_last_backup_timestamp_seconds"), 0), time.Unix(end*60, 0)),
 		limits.CheckFileBackup("g", time.Unix(now("raftmq_last_file_backup_timestamp_seconds"), 0),
 			time.Unix(now("raftmq_last_backup_timestamp_seconds"), 0), time.Unix(end*60, 0)),
