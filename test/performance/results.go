@@ -73,7 +73,6 @@ type sample struct {
 	CPU        float64 `json:"server_cpu_us,omitempty"`          // per message, of all the system's processes
 	BusiestCPU float64 `json:"busiest_cpu_us,omitempty"`         // per message, of the process that used most
 	DiskWrites float64 `json:"disk_writes_per_second,omitempty"` // operations of the whole disk
-	Network    float64 `json:"network_bytes,omitempty"`          // per message, between all processes, with TCP/IP headers
 	Compiling  float64 `json:"compiling_share,omitempty"`        // of all CPU time, in the compilers of JVMs
 	Failed     float64 `json:"failed_share,omitempty"`
 	RoundTrip  float64 `json:"round_trip_ms,omitempty"`

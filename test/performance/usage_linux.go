@@ -19,11 +19,10 @@ type usage struct {
 	compiling            float64         // µs, of the compiler threads of JVMs
 	memory, bytesWritten float64         // bytes
 	diskWrites           float64         // of the whole disk; 0 if the file system has no single one
-	networkBytes         float64         // of the whole sandbox
 }
 
 func usageOf(s *system) usage {
-	u := usage{at: time.Now(), cpu: map[int]float64{}, networkBytes: findNumber("/proc/net/dev", `lo:\s*(\d+)`)}
+	u := usage{at: time.Now(), cpu: map[int]float64{}}
 	var dir unix.Stat_t
 	if unix.Stat(s.dir, &dir) == nil {
 		u.diskWrites = findNumber(fmt.Sprintf("/sys/dev/block/%d:%d/stat", unix.Major(dir.Dev), unix.Minor(dir.Dev)), `(?:\d+\s+){4}(\d+)`)
@@ -63,7 +62,6 @@ func (x *sample) setCost(before, after usage, messages float64) {
 	x.Compiling = (after.compiling - before.compiling) / max(1, total)
 	x.Written = (after.bytesWritten - before.bytesWritten) / (1 << 20) / seconds
 	x.DiskWrites = (after.diskWrites - before.diskWrites) / seconds
-	x.Network = (after.networkBytes - before.networkBytes) / messages
 }
 
 // findNumber is like find, and returns 0 without a match.
