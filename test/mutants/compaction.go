@@ -38,9 +38,9 @@ var compactionMutants = []mutant{
 		pkg: "test/tier", test: "TestCompactionFreesAFullDisk",
 	},
 	{
-		name: "burst-takes-room-of-copies", what: "a burst of sends takes the room for the copies of survivors whose size has not been counted",
+		name: "burst-takes-room-of-copies", what: "a burst of sends takes the room for the copies of messages whose size has not been counted",
 		file: "broker/internal/retention/front.go", is: "hasRoomForAll && !diskFull", becomes: "hasRoomForAll || true",
-		pkg: "test/tier", test: "TestBurstLeavesRoomForTheCopiesOfSurvivors",
+		pkg: "test/tier", test: "TestPendingMessagesLeaveADiskThatABurstHasFilled",
 	},
 	{
 		name: "long-interval-of-survivors", what: "a burst of sends to a compacted topic makes an interval that a full disk has no room to empty",
