@@ -53,7 +53,7 @@ var features = []feature{
 		return pop.Deps{
 			Replicated: m.Replicated, Config: m.config, Settings: m.settings, Now: m.wallClock.Now, GroupClock: m.groupClock,
 			Auth: m.auth, Consumers: m.clients.Consumers, Topics: m.topics, Leases: m.leases, InitialOffsets: m.initialOffsets, Metrics: m.metrics,
-			Quotas: m.quotas, Workers: m.workers,
+			Quotas: m.quotas, Workers: m.workers, Roster: m.roster,
 		}
 	}),
 	newFeature(txn.Feature, func(m *member) txn.Deps {
@@ -68,6 +68,7 @@ var features = []feature{
 			Replicated: m.Replicated, VIPListener: m.options.VIPListener, Config: m.config, Settings: m.settings, Self: m.self, Roles: m.roles,
 			Started: m.started, Timeline: m.timeline, Auth: m.auth, Consumers: m.clients.Consumers, Clients: m.clients, Peers: m.peers,
 			Topics: m.topics, InitialOffsets: m.initialOffsets, Locks: m.locks, NameServers: m.nameServers, Catalog: m.catalog, Logger: m.logger,
+			Roster: m.roster,
 		}
 	}),
 	newFeature(offsets.Feature, func(m *member) offsets.Deps {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/backlog"
+	"github.com/raftmq/raftmq/broker/internal/broadcast"
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/clock"
 	"github.com/raftmq/raftmq/broker/internal/offsets"
@@ -232,6 +233,7 @@ func (i *Inspector) Consumer(name string) *Consumer {
 		Members: convertClients(i.clients.List(name)), Subscriptions: groupSubscriptions(i.clients.Consumers, name),
 		Contradictions: i.clients.Consumers.Contradictions(name), Instances: i.clients.Consumers.Describe(i.state, i.settings.Config().Name, name),
 	}
+	c.Instances.Lags = broadcast.Lags(i.state, i.backlog, i.clients.Consumers, name)
 	c.Recorded, c.Start = i.backlog.Subscriptions(name), g.Attributes[topicattr.AttributeStart]
 	c.Settings = topicattr.OfGroups.Texts(g.Attributes)
 	messages, done := waitingReader(context.Background(), i.state, summaryWait)

@@ -19,6 +19,7 @@ import (
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/tier"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 	"github.com/raftmq/raftmq/remoting/message"
 )
@@ -292,6 +293,8 @@ func (i deliveryTracer) setStatus(f *Fate, g *state.Group, sub subscription.Reco
 	case standing == state.Taken:
 		f.Fate, f.Deliveries, f.Due = i.leaseStatus(q, lease), lease.Deliveries, i.leaseEnd(lease.Until)
 	case i.setRetryStatus(f, m):
+	case passed && !excluded && topicattr.Broadcasts(g.Attributes): // perhaps no instance was there
+		f.Fate = FateBroadcast
 	case passed && i.wasSkipped(q, sub, t, m):
 		f.Fate = FateSkipped
 	case excluded && (passed || sub.Status != subscription.Abandoned):

@@ -92,7 +92,5 @@ func (c credentials) sign(req *remoting.Command) *remoting.Command {
 	if c == nil {
 		return req
 	}
-	signed := *req
-	signed.Ext = append(append(make(protocol.Fields, 0, len(req.Ext)+len(c)), req.Ext...), c...)
-	return &signed
+	return withFields(req, c...)
 }

@@ -16,8 +16,8 @@
 //
 // A session has these parts: brokerClient sends its requests, registration sends its heartbeats, liveness withdraws it
 // when it is silent, telemetryRelay passes the requests of brokers to the client, leaseKeeper manages the messages that
-// the client has received, rotation watches the topics of a simple consumer, and liteConsumer passes on its lite
-// subscriptions.
+// the client has received, rotation watches the topics of a simple consumer, instance identifies it to a consumer group
+// that broadcasts, and liteConsumer passes on its lite subscriptions.
 //
 // # Invariants
 //

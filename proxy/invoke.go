@@ -86,7 +86,7 @@ func (b *brokerClient) attempt(ctx context.Context, broker string, attempt int, 
 	if req.Code == protocol.CodeSendMessageV2 {
 		conns = b.sends
 	}
-	own := b.credentials(ctx)
+	req, own := b.session.instance.identify(req), b.credentials(ctx)
 	var resp *remoting.Command
 	if strings.HasPrefix(addr, memberPrefix) {
 		resp, err = conns.Invoke(ctx, addr, own.sign(req))

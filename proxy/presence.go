@@ -57,6 +57,11 @@ func (p *Proxy) Heartbeat(ctx context.Context, req *pb.HeartbeatRequest) (*pb.He
 			mismatch = s.lite.checkGroup(ctx, req.Group.Name)
 		}
 	}
+	ctx, cancel := context.WithTimeout(ctx, presenceTime)
+	defer cancel()
+	var joining sync.WaitGroup
+	defer joining.Wait()
+	joining.Go(func() { s.instance.join(ctx, req.GetGroup().GetName()) })
 	s.registration.register(ctx) // also after a mismatch, which may rest on old settings of the consumer group
 	return &pb.HeartbeatResponse{}, mismatch
 }
@@ -64,6 +69,7 @@ func (p *Proxy) Heartbeat(ctx context.Context, req *pb.HeartbeatRequest) (*pb.He
 // NotifyClientTermination is the good-bye of a client.
 func (p *Proxy) NotifyClientTermination(ctx context.Context, req *pb.NotifyClientTerminationRequest) (*pb.NotifyClientTerminationResponse, error) {
 	s := sessionOf(ctx)
+	s.instance.hasShutDown.Store(true)
 	s.lite.terminate(ctx, req.GetGroup().GetName())
 	p.sessions.end(ctx, s)
 	return &pb.NotifyClientTerminationResponse{}, nil

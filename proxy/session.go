@@ -58,6 +58,7 @@ type session struct {
 	lite         liteConsumer
 	liveness     liveness
 	rotation     rotation
+	instance     instance
 	connections  connectionHistory
 
 	declaredType  atomic.Int32       // the pb.ClientType of its settings or heartbeats
@@ -74,7 +75,7 @@ type session struct {
 func newSession(p *Proxy, id sessionID, language protocol.Language) *session {
 	s := &session{proxy: p, sessionID: id, came: time.Now(), language: language, left: make(chan struct{})}
 	s.brokers.session, s.registration.session, s.telemetry.session, s.leases.session, s.lite.session = s, s, s, s, s
-	s.liveness.session = s
+	s.liveness.session, s.instance.session = s, s
 	s.registration.presence.publishes = map[string]bool{}
 	o := remoting.ClientOptions{Dial: s.brokers.dial, Handler: remoting.HandlerFunc(s.telemetry.serve), Language: language,
 		Version: protocol.Version, Logger: p.logger}

@@ -190,9 +190,13 @@ func (t *telemetryRelay) handleSettings(ctx context.Context, settings *pb.Settin
 		return nil, err
 	}
 	t.session.registration.applySettings(settings)
+	t.session.instance.noteSubscriptions()
+	joining, cancel := context.WithTimeout(ctx, startTime)
+	defer cancel()
 	t.session.registration.register(ctx)
-	return &pb.TelemetryCommand{Status: convert.StatusOf(nil),
-		Command: &pb.TelemetryCommand_Settings{Settings: t.session.proxy.complete(ctx, t.session, settings)}}, nil
+	completed := t.session.proxy.complete(ctx, t.session, settings)
+	t.session.instance.join(joining, settings.GetSubscription().GetGroup().GetName())
+	return &pb.TelemetryCommand{Status: convert.StatusOf(nil), Command: &pb.TelemetryCommand_Settings{Settings: completed}}, nil
 }
 
 // checkSettings refuses settings that say nothing, or name what cannot be.

@@ -1,6 +1,8 @@
 package state
 
 import (
+	"bytes"
+
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 	"github.com/raftmq/raftmq/raftlog/diskspace"
 )
@@ -30,6 +32,7 @@ func DiskPriority(commands []byte, group, topic string) diskspace.Priority {
 type logHolder struct{ group, topic string }
 
 func (h logHolder) is(group, topic []byte) bool {
+	group, _, _ = bytes.Cut(group, []byte(instanceMark))
 	return string(group) == h.group || (h.group == "" && string(topic) == h.topic)
 }
 

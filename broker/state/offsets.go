@@ -75,7 +75,7 @@ func (s *State) ConsumerOffsets(group string) []OffsetCommit {
 	groups := []string{group}
 	if group == "" {
 		m.mu.RLock()
-		groups = slices.Collect(maps.Keys(offsetsOf(m)))
+		groups = slices.DeleteFunc(slices.Collect(maps.Keys(offsetsOf(m))), isInstanceName)
 		m.mu.RUnlock()
 		slices.Sort(groups)
 	}

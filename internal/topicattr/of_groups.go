@@ -30,6 +30,12 @@ var OfGroups = Attributes{
 		},
 	},
 	{
+		Name: AttributeMessageModel, Check: oneOf(Clustering, Broadcasting), Neutral: []string{"", Clustering}, Level: featurelevel.Progress,
+		Key: "message_model", Choices: []string{Clustering, Broadcasting}, Default: Clustering,
+		Help:  "`MODEL` of its gRPC consumers: clustering shares the messages among them, broadcasting gives each all",
+		parse: func(text string) (string, error) { return strings.ToLower(text), nil },
+	},
+	{
 		Name: AttributeFilterGrace, Check: parsedBy(ParseFilterGrace), Neutral: []string{"", "0", "0s"}, Level: featurelevel.Safeguards,
 		Key: "filter_grace", Help: "`DURATION` for which messages wait for a filter whose consumers have left",
 		parse:  converted(units.ParseSignedDuration, time.Duration.String),

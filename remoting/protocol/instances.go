@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -19,6 +20,8 @@ type GroupInstances struct {
 	AwaitReset []string `json:"await_reset,omitempty"`
 	// SharedIDs names the instances whose client id is not unique, as "ID at ADDRESS".
 	SharedIDs []string `json:"shared_ids,omitempty"`
+	// Lags are those of the gRPC consumers, if the consumer group broadcasts. They are sorted by client and topic.
+	Lags []InstanceLag `json:"lags,omitempty"`
 }
 
 // Skips counts the messages of a topic that one instance passed although another subscribed to them.
@@ -71,6 +74,16 @@ func (g *GroupInstances) Add(more GroupInstances) {
 			i, g.Filters = len(g.Filters), append(g.Filters, f)
 		}
 		g.Filters[i].Clients = union(g.Filters[i].Clients, f.Clients)
+	}
+	for _, l := range more.Lags {
+		i, found := slices.BinarySearchFunc(g.Lags, l, func(a, b InstanceLag) int {
+			return cmp.Or(cmp.Compare(a.Client, b.Client), cmp.Compare(a.Topic, b.Topic))
+		})
+		if found {
+			g.Lags[i].Lag, g.Lags[i].Connected = g.Lags[i].Lag+l.Lag, g.Lags[i].Connected || l.Connected
+		} else {
+			g.Lags = slices.Insert(g.Lags, i, l)
+		}
 	}
 	if g.AwaitReset = union(g.AwaitReset, more.AwaitReset); len(more.SharedIDs) > len(g.SharedIDs) {
 		g.SharedIDs = more.SharedIDs // each broker group sees the same instances at other ports

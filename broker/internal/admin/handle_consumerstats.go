@@ -9,6 +9,7 @@ import (
 	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/broker/internal/auth"
 	"github.com/raftmq/raftmq/broker/internal/backlog"
+	"github.com/raftmq/raftmq/broker/internal/broadcast"
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/stats"
@@ -76,7 +77,9 @@ func (a *consumerStats) instances(r *rpc.Request) error {
 	if err := h.Decode(r.Ext); err != nil {
 		return err
 	}
-	return r.SucceedWith(a.clients.Consumers.Describe(a.state, a.brokerName, h.ConsumerGroup))
+	all := a.clients.Consumers.Describe(a.state, a.brokerName, h.ConsumerGroup)
+	all.Lags = broadcast.Lags(a.state, a.backlog, a.clients.Consumers, h.ConsumerGroup)
+	return r.SucceedWith(all)
 }
 
 func (a *consumerStats) producers(r *rpc.Request) error {

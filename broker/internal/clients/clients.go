@@ -71,13 +71,13 @@ type Producers struct {
 // table is the state that a Registry shares with its Consumers and Producers. Its methods keep the indexes consistent.
 type table struct {
 	// notices reports whether the consumers of a group want to be told of changes. It is called with mu held, and must take no lock.
-	notices        func(group string) bool
-	routesByFilter func(group string) bool    // like notices
-	isLeader       func() bool                // the leader also notifies the clients of other members
-	reportToPeers  func(conn uint64)          // reports a changed connection to the other members
-	onConsumerLeft func(group, client string) // called when a remote consumer is no longer connected to any member
-	clock          *awake.Clock
-	auth           *auth.Authorizer
+	notices          func(group string) bool
+	filtersMayDiffer func(group string) bool    // like notices
+	isLeader         func() bool                // the leader also notifies the clients of other members
+	reportToPeers    func(conn uint64)          // reports a changed connection to the other members
+	onConsumerLeft   func(group, client string) // called when a remote consumer is no longer connected to any member
+	clock            *awake.Clock
+	auth             *auth.Authorizer
 
 	mu            sync.Mutex
 	producers     map[string]*producerGroup
@@ -107,8 +107,8 @@ type producerGroup struct {
 // NewRegistry returns an empty registry. notices reports whether the consumers of a group want NOTIFY_CONSUMER_IDS_CHANGED.
 func NewRegistry(notices func(group string) bool, authorizer *auth.Authorizer) *Registry {
 	t := &table{
-		routesByFilter: func(string) bool { return false },
-		auth:           authorizer, notices: notices, isLeader: func() bool { return false }, reportToPeers: func(uint64) {}, onConsumerLeft: func(string, string) {},
+		filtersMayDiffer: func(string) bool { return false },
+		auth:             authorizer, notices: notices, isLeader: func() bool { return false }, reportToPeers: func(uint64) {}, onConsumerLeft: func(string, string) {},
 		clock: awake.New(ClientScanInterval + clientPauseMin), producers: map[string]*producerGroup{}, consumers: map[string]*consumerGroup{},
 		producersByID: producerIndex{}, groups: map[uint64]*groupsOf{}, remote: map[remoteKey]*remoteConn{}, reportStreams: map[uint64]reportStream{},
 	}
@@ -121,9 +121,9 @@ func (c *Registry) Attach(isLeader func() bool, peers *PeerSync, onConsumerLeft 
 	c.isLeader, c.reportToPeers, c.onConsumerLeft = isLeader, peers.connChanged, onConsumerLeft
 }
 
-// SetRouting tells the registry which consumer groups route by filter. It must be called before the registry is used.
-func (c *Registry) SetRouting(routesByFilter func(group string) bool) {
-	c.routesByFilter = routesByFilter
+// AllowDifferentFilters names the consumer groups without contradictions. It must be called before the registry is used.
+func (c *Registry) AllowDifferentFilters(filtersMayDiffer func(group string) bool) {
+	c.filtersMayDiffer = filtersMayDiffer
 }
 
 // PolicyChanged makes Run check the permissions of all connected clients again. It does not block.

@@ -39,11 +39,11 @@ func (g *consumerGroup) contradictions() []protocol.Contradiction {
 }
 
 // Contradictions returns the topics for which the clients of a consumer group have different subscriptions.
-// Those of a consumer group that routes by filter are meant to differ.
+// Those of a consumer group that routes by filter or broadcasts are meant to differ.
 func (c Consumers) Contradictions(group string) []protocol.Contradiction {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if g := c.consumers[group]; g != nil && !c.routesByFilter(group) {
+	if g := c.consumers[group]; g != nil && !c.filtersMayDiffer(group) {
 		return g.contradictions()
 	}
 	return nil
@@ -54,7 +54,7 @@ func (c Consumers) Contradicting() (groups []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for name, g := range c.consumers {
-		if len(g.contradictions()) > 0 && !c.routesByFilter(name) {
+		if len(g.contradictions()) > 0 && !c.filtersMayDiffer(name) {
 			groups = append(groups, name)
 		}
 	}

@@ -56,7 +56,7 @@ func (m *Manager) Lead(ctx context.Context) {
 
 func (m *Manager) moveExhaustedInTopics(ctx context.Context, messages state.MessageReader) {
 	for _, q := range topicQueues(m.State, m.GroupTime()) {
-		g := m.State.Group(q.Group)
+		g := m.State.Group(q.ConsumerGroup())
 		for next, _, _ := m.State.ConsumerOffset(q.Group, q.Topic, q.Queue); g != nil && next >= 0 && ctx.Err() == nil; {
 			var leases []state.Lease
 			leases, next = m.State.WornLeases(q.GroupQueue, m.GroupTime(), retryLimit(g), next)
@@ -106,7 +106,7 @@ func (m *Manager) moveAll(ctx context.Context, messages state.MessageReader, all
 	for chunk := range slices.Chunk(all, deadLettersInFlightMax) {
 		outcomes := make([]rpc.OutcomeChan, len(chunk))
 		for i, p := range chunk {
-			if user := m.consumerOf(p.queue.Group, p.queue.topicID); !overQuota[user] && ctx.Err() == nil {
+			if user := m.consumerOf(p.queue.ConsumerGroup(), p.queue.topicID); !overQuota[user] && ctx.Err() == nil {
 				var err error
 				outcomes[i], err = m.startMove(ctx, urgency(m.ChargedToUser(user)), messages, p)
 				overQuota[user] = errors.Is(err, rpc.ErrOverQuota)
@@ -143,7 +143,7 @@ func (m *Manager) MoveNow(ctx context.Context, payer rpc.Payer, messages state.M
 // startMove is move, after the creation of a missing dead-letter topic. Neither the limit on the number of topics nor a
 // full disk prevents that.
 func (m *Manager) startMove(ctx context.Context, payer rpc.Payer, messages state.MessageReader, p Popped) (rpc.OutcomeChan, error) {
-	if group := p.queue.Group; m.State.Group(group) != nil && m.State.Topic(message.DLQTopic(group)) == nil {
+	if group := p.queue.ConsumerGroup(); m.State.Group(group) != nil && m.State.Topic(message.DLQTopic(group)) == nil {
 		if _, err := rpc.ProposeAndWait(ctx, payer.Unavoidable().ProposeReserved, state.AppendPutTopic(nil, topics.DeadLetter(group), true), 1); err != nil {
 			return nil, err
 		}
@@ -166,14 +166,14 @@ func (m *Manager) move(payer rpc.Payer, messages state.MessageReader, p Popped, 
 		m.Logger.Error("dead letter lost: the message cannot be read, and no other member has a copy",
 			"group", q.Group, "topic", q.Topic, "queueId", q.Queue, "queueOffset", int64(p.Message), "error", err)
 	}
-	target := m.State.Topic(message.DLQTopic(q.Group))
+	target := m.State.Topic(message.DLQTopic(q.ConsumerGroup()))
 	switch {
 	case err != nil && !lost:
 		return err
-	case lost, len(stored) == 0, target == nil && q.isLight && m.State.Group(q.Group) == nil:
+	case lost, len(stored) == 0, target == nil && q.isLight && m.State.Group(q.ConsumerGroup()) == nil:
 		return payer.ProposeReserved(p.settle(false), 1, done)
 	case target == nil:
-		return rpc.Refuse(rpc.ErrUnavailable, "the dead-letter topic of consumer group %s has just been deleted, try again", q.Group)
+		return rpc.Refuse(rpc.ErrUnavailable, "the dead-letter topic of consumer group %s has just been deleted, try again", q.ConsumerGroup())
 	}
 	copied, _, err := message.DecodeStored(stored)
 	if err != nil {

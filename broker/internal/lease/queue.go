@@ -111,7 +111,7 @@ func (p Popped) read(messages state.MessageReader) (stored []byte, err error) {
 // (ms).
 func topicQueues(s *state.State, groupTime int64) (all []Queue) {
 	for _, q := range s.QueuesWithEndedLeases(groupTime) {
-		if t := s.Topic(q.Topic); t != nil && s.Group(q.Group) != nil {
+		if t := s.Topic(q.Topic); t != nil && s.Group(q.ConsumerGroup()) != nil {
 			all = append(all, InTopic(q, t.ID))
 		}
 	}

@@ -173,7 +173,7 @@ func (m *Manager) evict(ctx context.Context, messages state.MessageReader, reaso
 	}
 	moved, lost := map[stats.GroupTopic]int64{}, map[stats.GroupTopic]int64{}
 	for _, p := range m.moveAll(ctx, messages, old, rpc.Payer.Unavoidable) {
-		if key := (stats.GroupTopic{Group: p.queue.Group, Topic: p.queue.topicID}); m.State.Group(key.Group) != nil {
+		if key := (stats.GroupTopic{Group: p.queue.ConsumerGroup(), Topic: p.queue.topicID}); m.State.Group(key.Group) != nil {
 			moved[key]++
 		} else {
 			lost[key]++

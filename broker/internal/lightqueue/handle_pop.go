@@ -147,6 +147,9 @@ func (h *popHandler) validate(p *pop) (err error) {
 	if err := lease.CheckGroup(p.group); err != nil {
 		return err
 	}
+	if topicattr.Broadcasts(p.group.Attributes) {
+		return rpc.Refuse(rpc.ErrNoPermission, "%s", topics.RemarkBroadcasts(p.group))
+	}
 	p.ordered = p.header.Order || p.group.ConsumeMessageOrderly
 	return nil
 }

@@ -31,6 +31,8 @@ func requestedStart(c *protocol.ConsumerData) topicattr.Start {
 // requests.
 func (in *Initial) startOf(group, topic string, requested topicattr.Start) topicattr.Start {
 	switch g := in.State.Group(group); {
+	case g != nil && topicattr.Broadcasts(g.Attributes): // each instance has its own
+		return topicattr.StartClient
 	case message.IsRetryTopic(topic) && requested != topicattr.StartClient:
 		return topicattr.StartFirst
 	case message.IsRetryTopic(topic), g == nil:

@@ -4,6 +4,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"github.com/raftmq/raftmq/broker/internal/broadcast"
 	"github.com/raftmq/raftmq/broker/internal/lease"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
@@ -34,13 +35,17 @@ type ackTarget struct {
 
 // resolveTarget validates the queue and the offsets that a request names. mark comes from the receipt: any value other
 // than protocol.MarkTopic selects the consumer group's retry topic instead of topic.
-func (a *ackHandler) resolveTarget(group, topic, mark string, queueID int32, deliveries []state.Delivery) (target ackTarget, err error) {
+func (a *ackHandler) resolveTarget(r *rpc.Request, group, topic, mark string, queueID int32, deliveries []state.Delivery) (target ackTarget, err error) {
 	g := a.State.Group(group)
 	if g == nil {
 		return target, rpc.Refuse(rpc.ErrNoGroup, "%s", protocol.RemarkNoSubscriptionGroup(group))
 	}
-	if group = g.Name; mark != protocol.MarkTopic { // g.Name, unlike group, does not point into the request
-		topic = message.RetryTopic(group)
+	reader, err := broadcast.Reader(r, g) // unlike group, it does not point into the request
+	if err != nil {
+		return target, err
+	}
+	if mark != protocol.MarkTopic {
+		topic = message.RetryTopic(g.Name)
 	}
 	t := a.State.Topic(topic)
 	if t == nil {
@@ -49,7 +54,7 @@ func (a *ackHandler) resolveTarget(group, topic, mark string, queueID int32, del
 	if queueID < 0 || queueID >= t.ReadQueues {
 		return target, rpc.Refuse(rpc.ErrIllegalMessage, "queueId[%d] is illegal, topic:[%s] topicConfig.readQueueNums:[%d]", queueID, topic, t.ReadQueues)
 	}
-	target = ackTarget{queue: a.queueTable.getOrCreate(group, t, queueID, mark), deliveries: deliveries}
+	target = ackTarget{queue: a.queueTable.getOrCreate(reader, t, queueID, mark), deliveries: deliveries}
 	bounds := a.State.Range(target.queue.key)
 	if slices.ContainsFunc(deliveries, func(d state.Delivery) bool { return d.Message < 0 || d.Message >= bounds.Max }) {
 		return target, rpc.Refuse(rpc.ErrNoMessage, "offset is illegal, key:%s@%d, store:[%d~%d]", topic, queueID, bounds.Min, bounds.Max)
@@ -67,12 +72,12 @@ func (a *ackHandler) resolveTarget(group, topic, mark string, queueID int32, del
 }
 
 // resolve is the lease.Resolver for topics.
-func (a *ackHandler) resolve(_ *rpc.Request, req lease.Request) (lease.Target, error) {
+func (a *ackHandler) resolve(r *rpc.Request, req lease.Request) (lease.Target, error) {
 	receipt, err := req.Receipt()
 	if err != nil {
 		return lease.Target{}, err
 	}
-	target, err := a.resolveTarget(req.Group, req.Topic, receipt.Mark, req.QueueID, []state.Delivery{{Message: offset.Queue(req.Offset)}})
+	target, err := a.resolveTarget(r, req.Group, req.Topic, receipt.Mark, req.QueueID, []state.Delivery{{Message: offset.Queue(req.Offset)}})
 	if err != nil {
 		return lease.Target{}, err
 	}
@@ -147,7 +152,7 @@ func (a *ackHandler) batchAck(r *rpc.Request) error {
 		if total += len(deliveries); total > batchAckMax {
 			return rpc.Refuse(rpc.ErrBadParameter, "more than %d messages in one request", batchAckMax)
 		}
-		target, err := a.resolveTarget(ack.ConsumerGroup, ack.Topic, ack.Mark, ack.QueueID, deliveries)
+		target, err := a.resolveTarget(r, ack.ConsumerGroup, ack.Topic, ack.Mark, ack.QueueID, deliveries)
 		if err != nil {
 			return err
 		}

@@ -74,7 +74,7 @@ func (d *departedFilters) forgetPassed() {
 func (d *departedFilters) of(b *batch) []departedFilter {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.byTopic[groupTopic{b.group.Name, b.topic.Name}]
+	return d.byTopic[groupTopic{b.reader, b.topic.Name}]
 }
 
 // appendCounts appends a command for each part of b that skips messages of departed filters, and returns their number.

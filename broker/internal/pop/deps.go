@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/auth"
+	"github.com/raftmq/raftmq/broker/internal/broadcast"
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/clock"
 	"github.com/raftmq/raftmq/broker/internal/lease"
@@ -27,6 +28,7 @@ type Deps struct {
 	Topics         *topics.Creator
 	Leases         *lease.Manager
 	InitialOffsets *offsets.Initial
+	Roster         *broadcast.Roster
 	Metrics        *stats.Metrics
 	Quotas         *quota.Limiter
 	Workers        *rpc.Workers

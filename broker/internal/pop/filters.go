@@ -63,7 +63,7 @@ type filterUse struct {
 
 // route sets the routing of req. If filters have to be put in force first, it reports true, and req is served again.
 func (k *filterKeeper) route(req *request) (handled bool, err error) {
-	if k.State.FeatureLevel() < state.LevelSafeguards {
+	if k.State.FeatureLevel() < state.LevelSafeguards || req.broadcasts() {
 		return false, nil
 	}
 	row := state.GroupQueue{Group: req.group.Name, Topic: req.topic.Name, Queue: state.WholeTopic}

@@ -2,6 +2,7 @@ package pop
 
 import (
 	"github.com/raftmq/raftmq/broker/internal/backlog"
+	"github.com/raftmq/raftmq/broker/internal/broadcast"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/offset"
@@ -55,8 +56,8 @@ func (h *handler) offsetCommands(req *request, queues []*queue) (commands []byte
 			commands, count = append(commands, command...), count+1
 		}
 	}
-	if count > 0 && !h.State.Subscribed(req.group.Name, req.topic.Name) { // queues that are added later start at their first message
-		whole := state.OffsetCommit{Group: req.group.Name, Topic: req.topic.Name, Queue: state.WholeTopic, Offset: state.Undecided}
+	if count > 0 && !h.State.Subscribed(req.reader, req.topic.Name) { // queues that are added later start at their first message
+		whole := state.OffsetCommit{Group: req.reader, Topic: req.topic.Name, Queue: state.WholeTopic, Offset: state.Undecided}
 		commands, count = state.AppendStartOffsets(commands, []state.OffsetCommit{whole}), count+1
 	}
 	return commands, count, nil
@@ -94,6 +95,10 @@ func (h *handler) offsetCommand(req *request, q *queue) (command []byte, err err
 func (h *handler) initialOffset(req *request, q *queue, bounds offset.Range) (offset.Queue, error) {
 	if recorded, ok := backlog.Next(h.State, q.Group, q.Topic, q.Queue); ok {
 		return recorded, nil
+	}
+	if req.broadcasts() {
+		start, err := broadcast.Start(h.State, req.rpc, q.GroupQueue, q.key, h.Now())
+		return max(start, bounds.Min), err
 	}
 	if q.isRetry() {
 		return bounds.Min, nil

@@ -100,7 +100,7 @@ func (lp *longPolls) waitQueueOf(name groupTopic) *waitQueue {
 	if wq == nil && lp.isLeader {
 		wq = &waitQueue{groupTopic: name, waiting: map[waitKey][]*request{}}
 		lp.waitQueues[name] = wq
-		for _, topic := range []string{name.topic, message.RetryTopic(name.group)} {
+		for _, topic := range name.topics() {
 			lp.byTopic[topic] = append(lp.byTopic[topic], wq)
 		}
 	}
@@ -227,6 +227,10 @@ func (lp *longPolls) wakeLocked(wq *waitQueue) {
 func (lp *longPolls) wakeQueue(groupQueue state.GroupQueue) {
 	lp.mu.Lock()
 	defer lp.mu.Unlock()
+	if wq := lp.waitQueues[groupTopic{groupQueue.Group, groupQueue.Topic}]; wq != nil && !message.IsRetryTopic(wq.topic) {
+		lp.wakeLocked(wq) // no other reads it, and a broadcast topic may have thousands
+		return
+	}
 	for _, wq := range lp.byTopic[groupQueue.Topic] {
 		if wq.group == groupQueue.Group {
 			lp.wakeLocked(wq)

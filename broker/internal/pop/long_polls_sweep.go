@@ -6,17 +6,21 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/state"
-	"github.com/raftmq/raftmq/remoting/message"
 )
 
 // SweepInterval is how often the wait queues and per-queue state of deleted consumer groups and topics are dropped. All
 // others are kept for the whole term, so there is no capacity limit that a pop could hit.
 const SweepInterval = time.Minute
 
-// sweep drops the idle wait queues and per-queue state of deleted consumer groups and topics, and returns the time
-// until the next sweep.
+// sweep drops the idle wait queues and per-queue state of deleted consumer groups, instances and topics, and returns
+// the time until the next sweep.
 func (lp *longPolls) sweep(context.Context) time.Duration {
-	gone := func(group, topic string) bool { return lp.state.Group(group) == nil || lp.state.Topic(topic) == nil }
+	gone := func(group, topic string) bool {
+		if _, _, isInstance := state.SplitInstanceName(group); isInstance {
+			return !lp.state.HasOffset(group, topic, 0)
+		}
+		return lp.state.Group(group) == nil || lp.state.Topic(topic) == nil
+	}
 	lp.mu.Lock()
 	defer lp.mu.Unlock()
 	for name, wq := range lp.waitQueues {
@@ -43,7 +47,7 @@ func (lp *longPolls) hasWaitQueueLocked(groupQueue state.GroupQueue) bool {
 // removeLocked drops a wait queue. A request that still refers to it finds out in enqueue. lp.mu must be held.
 func (lp *longPolls) removeLocked(wq *waitQueue) {
 	delete(lp.waitQueues, wq.groupTopic)
-	for _, topic := range []string{wq.topic, message.RetryTopic(wq.group)} {
+	for _, topic := range wq.topics() {
 		left := slices.DeleteFunc(lp.byTopic[topic], func(other *waitQueue) bool { return other == wq })
 		if lp.byTopic[topic] = left; len(left) == 0 {
 			delete(lp.byTopic, topic)

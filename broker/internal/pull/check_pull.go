@@ -11,6 +11,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -61,6 +62,10 @@ func (p *puller) check(r *rpc.Request, q *pull) error {
 		return rpc.Forbidden(protocol.ForbiddenGroup, topics.RemarkLiteGroup(q.group))
 	}
 	q.instance = p.consumers.Puller(h.ConsumerGroup, h.Topic, clients.OriginOf(r), h.SubVersion)
+	// A 4.x consumer may pull before its heartbeat has said whether it broadcasts.
+	if topicattr.Broadcasts(q.group.Attributes) && !q.instance.Broadcasting && q.instance.ClientID != "" {
+		return rpc.Forbidden(protocol.ForbiddenGroup, topics.RemarkBroadcasts(q.group))
+	}
 	if isLight {
 		if err := q.checkLight(p, r); err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/raftmq/raftmq/broker/internal/auth"
+	"github.com/raftmq/raftmq/broker/internal/broadcast"
 	"github.com/raftmq/raftmq/broker/internal/catalog"
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/clock"
@@ -34,6 +35,7 @@ type Deps struct {
 	Peers          *clients.PeerSync
 	Topics         *topics.Creator
 	InitialOffsets *offsets.Initial
+	Roster         *broadcast.Roster
 	Locks          *Locks
 	NameServers    *registrar.Client
 	Catalog        *catalog.Catalog

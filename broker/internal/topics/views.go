@@ -84,3 +84,9 @@ func RoutesByFilter(s *state.State, group string) bool {
 	g := s.Group(group)
 	return g != nil && topicattr.FilterGrace(g.Attributes) > 0
 }
+
+// RemarkBroadcasts refuses a consumer that cannot take part in a consumer group that broadcasts.
+func RemarkBroadcasts(g *state.Group) string {
+	return "consumer group " + g.Name + " broadcasts, and serves only broadcasting 4.x consumers, " +
+		"and gRPC push and simple consumers of topics through a proxy of release 0.10 or later"
+}

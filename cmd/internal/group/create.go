@@ -18,13 +18,14 @@ import (
 
 // creation is the JSON output of raftmq group create.
 type creation struct {
-	Group      string `json:"group"`
-	Created    bool   `json:"created"` // in at least one broker group
-	MaxRetries int32  `json:"max_retries"`
-	Ordered    bool   `json:"ordered"`
-	LiteParent string `json:"lite_parent,omitempty"`
-	LiteMode   string `json:"lite_mode,omitempty"`
-	Start      string `json:"start,omitempty"`
+	Group        string `json:"group"`
+	Created      bool   `json:"created"` // in at least one broker group
+	MaxRetries   int32  `json:"max_retries"`
+	Ordered      bool   `json:"ordered"`
+	LiteParent   string `json:"lite_parent,omitempty"`
+	LiteMode     string `json:"lite_mode,omitempty"`
+	Start        string `json:"start,omitempty"`
+	MessageModel string `json:"message_model,omitempty"`
 }
 
 func newCreate(env command.Environment) *cobra.Command {
@@ -40,13 +41,15 @@ given change.
 for: at the first message, after the last one at the moment when it subscribes, or at a time. To move offsets
 that it has, or broadcasting consumers, which choose their own start, use raftmq group reset.
 
+With --message-model broadcasting, each gRPC consumer gets every message from the time at which it joins.
+
 With --route-by-filter, a message goes to a gRPC or pop consumer whose filter matches, and is skipped only if no
 filter does. A filter stays in force for --filter-grace after its last consumer has left.
 
 --lite-parent binds the consumer group to a topic of type LITE. It then serves only lite consumers. With
 --lite-mode shared, several clients may subscribe to a lite topic; with exclusive, the latest subscriber takes
 it over; with wildcard, the clients share all lite topics without subscribing.`,
-		Example: "  raftmq group create billing\n  raftmq group create billing --max-retries 3",
+		Example: "  raftmq group create billing\n  raftmq group create billing --max-retries 3\n  raftmq group create caches --message-model broadcasting",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.check(args[0]); err != nil {
 				return err
@@ -76,6 +79,7 @@ it over; with wildcard, the clients share all lite topics without subscribing.`,
 					}
 					fmt.Fprintf(cmd.OutOrStdout(), "consumer group %s %s: at most %d retries, ordered: %t\n", made.Group, state, max(made.MaxRetries, 0), made.Ordered)
 					printStart(cmd.OutOrStdout(), made.Start)
+					printMessageModel(cmd.OutOrStdout(), made.MessageModel)
 					printBinding(cmd.OutOrStdout(), made.LiteParent, made.LiteMode)
 				})
 			})
@@ -151,7 +155,7 @@ func (c *cluster) create(ctx context.Context, group string, change admin.GroupCh
 		}
 		return leaders.PutGroup(ctx, change, func(_ admin.Leader, g protocol.SubscriptionGroupConfig, created bool) {
 			made.Created, made.MaxRetries, made.Ordered = made.Created || created, g.RetryMaxTimes, g.ConsumeMessageOrderly
-			made.Start = g.Attributes[topicattr.AttributeStart]
+			made.Start, made.MessageModel = g.Attributes[topicattr.AttributeStart], g.Attributes[topicattr.AttributeMessageModel]
 			made.LiteParent, made.LiteMode = lightadmin.BindingOf(g.Attributes)
 		}).ChangeErr()
 	})

@@ -28,6 +28,8 @@ type description struct {
 	LiteParent    string         `json:"lite_parent,omitempty"` // the topic whose lite topics it reads
 	LiteMode      string         `json:"lite_mode,omitempty"`
 	Start         string         `json:"start,omitempty"` // where it starts in a new topic
+	// MessageModel is the setting for its gRPC consumers, unless that is clustering.
+	MessageModel string `json:"message_model,omitempty"`
 	// Contradictions are the topics of which the clients want different things, as far as they answer.
 	Contradictions []protocol.Contradiction `json:"contradictions,omitempty"`
 	Instances      protocol.GroupInstances  `json:"instances,omitzero"`
@@ -88,7 +90,7 @@ func (c *cluster) describe(ctx context.Context, group string) (*description, err
 	if d.Instances, err = c.admin.Instances(ctx, group); err != nil {
 		return nil, err
 	}
-	if d.Contradictions = consumers.Contradictions; len(d.Contradictions) == 0 && topicattr.FilterGrace(config.Attributes) == 0 {
+	if d.Contradictions = consumers.Contradictions; len(d.Contradictions) == 0 && !topicattr.FiltersMayDiffer(config.Attributes) {
 		d.Contradictions = contradictions(running)
 	}
 	records, err := c.subscriptions(ctx, group)
@@ -96,7 +98,7 @@ func (c *cluster) describe(ctx context.Context, group string) (*description, err
 		return nil, err
 	}
 	d.Abandoned = records.Abandoned()
-	d.Start = config.Attributes[topicattr.AttributeStart]
+	d.Start, d.MessageModel = config.Attributes[topicattr.AttributeStart], config.Attributes[topicattr.AttributeMessageModel]
 	d.subscribe(consumers.SubscriptionTable, records.All, queues)
 	return d, nil
 }

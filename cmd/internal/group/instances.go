@@ -3,10 +3,12 @@ package group
 import (
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/shell"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -26,11 +28,25 @@ func printInstances(out io.Writer, group string, in protocol.GroupInstances) {
 		fmt.Fprintln(out)
 		command.Table(out, rows)
 	}
+	if len(in.Lags) > 0 {
+		rows := [][]string{{"INSTANCE", "TOPIC", "LAG", "CONNECTED"}}
+		for _, l := range in.Lags {
+			rows = append(rows, []string{l.Client, l.Topic, number(l.Lag), strconv.FormatBool(l.Connected)})
+		}
+		fmt.Fprintln(out)
+		command.Table(out, rows)
+	}
 	if len(in.AwaitReset) > 0 {
 		fmt.Fprintf(out, "\nThese broadcasting clients have not followed the last offset reset yet: %s\n", nameList(in.AwaitReset))
 	}
 	if len(in.SharedIDs) > 0 {
 		fmt.Fprintf(out, "\nThese clients share a client id, so they read the same queues: %s\nGive each its own instance name.\n", nameList(in.SharedIDs))
+	}
+}
+
+func printMessageModel(out io.Writer, model string) {
+	if model == topicattr.Broadcasting {
+		fmt.Fprintln(out, "It broadcasts: each gRPC consumer gets every message from the time at which it joins.")
 	}
 }
 

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -27,6 +28,7 @@ func (d *description) print(out io.Writer) {
 		fmt.Fprintf(out, "Not counted as lag: %d unread messages in abandoned subscriptions.\n", d.Abandoned)
 	}
 	printStart(out, d.Start)
+	printMessageModel(out, d.MessageModel)
 	printBinding(out, d.LiteParent, d.LiteMode)
 	if !d.Enabled {
 		fmt.Fprintln(out, "Consumption is disabled (consumeEnable is false).")
@@ -67,7 +69,7 @@ func (d *description) printRecords(out io.Writer) {
 		if r == nil {
 			continue
 		}
-		filters, used := []string{}, "-"
+		filters, used, model := []string{}, "-", cmp.Or(strings.ToUpper(d.MessageModel), r.Model)
 		for _, f := range r.Filters {
 			filters = append(filters, f.Expression)
 		}
@@ -76,7 +78,7 @@ func (d *description) printRecords(out io.Writer) {
 		} else if !r.LastUsed.IsZero() {
 			used = when.Zoned(r.LastUsed.Local())
 		}
-		rows = append(rows, []string{r.Topic, r.Status, r.Model, command.OrDash(strings.Join(filters, "; ")), command.OrDash(r.Start), used, number(r.Unread)})
+		rows = append(rows, []string{r.Topic, r.Status, model, command.OrDash(strings.Join(filters, "; ")), command.OrDash(r.Start), used, number(r.Unread)})
 		if r.Status == "abandoned" || r.Abandoned > 0 || (r.Model == "BROADCASTING" && r.Unread > 0) {
 			obsolete = append(obsolete, r.Topic)
 		}

@@ -98,6 +98,7 @@ function joinInstances(a: Consumer["instances"], b: Consumer["instances"]): Cons
   return {
     skips: joined([...(a.skips ?? []), ...(b.skips ?? [])], (s) => s.topic, (x, y) => ({ ...x, count: x.count + y.count, by: union(x.by, y.by), for: union(x.for, y.for) })),
     filters: joined([...(a.filters ?? []), ...(b.filters ?? [])], (f) => `${f.topic} ${f.filter}`, (x, y) => ({ ...x, clients: union(x.clients, y.clients) })),
+    lags: joined([...(a.lags ?? []), ...(b.lags ?? [])], (l) => `${l.topic} ${l.client}`, (x, y) => ({ ...x, lag: x.lag + y.lag, connected: x.connected || y.connected })),
     await_reset: union(a.await_reset, b.await_reset), shared_ids: a.shared_ids ?? b.shared_ids,
   };
 }

@@ -131,7 +131,7 @@ function Queues(props: { of: InGroup<GroupQueue>[] }) {
 /** InstanceNotices shows where the consumers of a consumer group are not treated alike. */
 function InstanceNotices(props: { group: string; of: Instances }) {
   const t = useText();
-  const { skips = [], filters = [], await_reset = [], shared_ids = [] } = props.of;
+  const { skips = [], filters = [], await_reset = [], shared_ids = [], lags = [] } = props.of;
   return (
     <>
       {skips.map((s) => (
@@ -148,6 +148,18 @@ function InstanceNotices(props: { group: string; of: Instances }) {
             </p>
           ))}
         </Notice>
+      )}
+      {lags.length > 0 && (
+        <Table
+          label={t("instanceLags")}
+          rows={lags}
+          id={(l) => `${l.topic} ${l.client}`}
+          columns={[
+            { name: t("client"), value: (l) => (l.connected ? l.client : t("disconnectedInstance", { client: l.client })) },
+            { name: t("topic"), value: (l) => l.topic },
+            { name: t("lag"), value: (l) => l.lag, kind: "number" },
+          ]}
+        />
       )}
       {await_reset.length > 0 && <Notice tone="info">{t("awaitReset", { clients: await_reset.join(", ") })}</Notice>}
       {shared_ids.length > 0 && <Notice tone="warning">{t("sharedIds", { clients: shared_ids.join(", ") })}</Notice>}

@@ -33,6 +33,8 @@ export const groups = {
   consumeRate: ["Consumption rate", "消费速率"],
   incomingRate: ["Its topics receive {n} msg/s", "订阅主题的生产 TPS 为 {n}"],
   connected: ["Connected now", "当前在线"],
+  instanceLags: ["Lag of each broadcasting instance", "各广播实例的堆积"],
+  disconnectedInstance: ["{client} (not connected)", "{client}（离线）"],
   noneConnected: ["None connected", "没有在线的消费者"],
   retryLimit: ["Up to {n} {n|retry|retries} per message", "每条消息最多重试 {n} 次"],
   deadLettersNote: ["Failed after all retries", "重试耗尽后仍然失败"],

@@ -14,6 +14,8 @@ export const settings = {
 
   "setting:start": ["Starting point", "起始位置"],
   "hint:start": ["For topics without offsets: first, last, or a time such as 2026-01-31T08:00:00Z. If empty, the consumers decide.", "用于尚无位点的主题：first、last 或时间（如 2026-01-31T08:00:00Z）。留空则由消费者决定。"],
+  "setting:message_model": ["Message model", "消费模式"],
+  "hint:message_model": ["With clustering, gRPC consumers share the messages. With broadcasting, each gets all from the time at which it joins.", "clustering（集群消费）：gRPC 消费者分担消息。broadcasting（广播消费）：每个消费者都会收到其加入之后的全部消息。"],
   "setting:filter_grace": ["Grace period of filters", "过滤条件宽限期"],
   "hint:filter_grace": ["Routes each message to a gRPC or pop consumer whose filter matches, and keeps a filter in force this long after its last consumer has left, such as 10m. Leave it empty to turn that off.", "将每条消息交给过滤条件匹配的 gRPC 或 Pop 消费者，并在最后一个消费者离开后将其过滤条件保留这么长时间，例如 10m。留空则关闭。"],
   "setting:priority_factor": ["Priority factor", "优先级因子"],

@@ -1,0 +1,175 @@
+package broadcast
+
+import (
+	"context"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/raftmq/raftmq/broker/internal/backlog"
+	"github.com/raftmq/raftmq/broker/internal/catalogserver"
+	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/consumequeue"
+	"github.com/raftmq/raftmq/internal/topicattr"
+	"github.com/raftmq/raftmq/internal/wait"
+	"github.com/raftmq/raftmq/remoting/message"
+)
+
+const (
+	sweepInterval = time.Second
+	// idleInterval applies while no consumer group broadcasts.
+	idleInterval = 5 * time.Second
+	// commandsPerProposal keeps a proposal small even with the longest names.
+	commandsPerProposal = 256
+)
+
+// Lead implements rpc.LeaderTask. What a sweep fails to propose, the next one finds again.
+func (o *Roster) Lead(ctx context.Context) {
+	o.forgetAll() // the instances may have been in touch with other leaders since
+	wait.Repeat(ctx, nil, func(ctx context.Context) time.Duration {
+		began := time.Now()
+		s := &sweep{Roster: o, readers: broadcastTopics(o.State)}
+		for group, ids := range o.State.BroadcastInstances() {
+			s.sortOut(group, ids)
+		}
+		if s.propose(ctx) {
+			o.forgetRemoved(began)
+		}
+		for group, byTopic := range s.readers {
+			for topic, readers := range byTopic {
+				if t := o.State.Topic(topic); t != nil {
+					s.follow(group, t, readers)
+				}
+			}
+		}
+		if s.propose(ctx); len(s.readers) == 0 {
+			return wait.UntilTick(time.Now(), idleInterval)
+		}
+		return wait.UntilTick(time.Now(), sweepInterval)
+	})
+}
+
+// sweep is one pass over the broadcasting consumer groups.
+type sweep struct {
+	*Roster
+	readers  map[string]map[string][]string // the names of the instances, by consumer group and topic
+	commands [][]byte
+	pace     wait.Pacer
+}
+
+// broadcastTopics returns sweep.readers without any instances. A subscription that has reached only other broker groups
+// would hold the log here too.
+func broadcastTopics(s *state.State) map[string]map[string][]string {
+	all := map[string]map[string][]string{}
+	groups, _ := s.Groups()
+	for _, g := range groups {
+		if topicattr.Broadcasts(g.Attributes) {
+			all[g.Name] = map[string][]string{message.RetryTopic(g.Name): nil}
+			for _, topic := range s.KnownTopics(g.Name) {
+				all[g.Name][topic] = nil
+			}
+		}
+	}
+	if len(all) > 0 {
+		for _, rec := range s.CatalogCopy().Records(catalogserver.KindSubscription) {
+			if topic, group, _ := strings.Cut(rec.Name, "/"); all[group] != nil {
+				all[group][topic] = nil
+			}
+		}
+	}
+	return all
+}
+
+// sortOut adds the instances of a consumer group to s.readers, or removes their offsets.
+func (s *sweep) sortOut(group string, ids []string) {
+	live, byTopic := connected(s.consumers, group), s.readers[group]
+	for _, id := range ids {
+		name := state.InstanceName(group, id)
+		for _, topic := range s.State.KnownTopics(name) {
+			s.pace.Step()
+			_, isRead := byTopic[topic]
+			isSubscribed := live[id] != nil && (live[id].Subscribes(topic) || topic == message.RetryTopic(group))
+			switch isFloor := name == floorOf(group); {
+			case isFloor && isRead:
+			case !isFloor && byTopic != nil && s.keeps(group, id, topic, isSubscribed):
+				byTopic[topic] = append(byTopic[topic], name)
+			default:
+				s.remove(name, topic)
+			}
+		}
+	}
+}
+
+// follow keeps invariants 2 and 3 in one topic.
+func (s *sweep) follow(group string, t *state.Topic, readers []string) {
+	var own, decided, resets []state.OffsetCommit
+	for queue := range t.Queues() {
+		at, generation, ok := s.State.ConsumerOffset(group, t.Name, queue)
+		c := state.OffsetCommit{Group: group, Topic: t.Name, Queue: queue, Offset: state.Undecided, Generation: generation}
+		if ok {
+			c.Offset = at
+			decided = append(decided, c)
+		}
+		if own = append(own, c); state.ResetUntold(generation) {
+			resets = append(resets, c)
+		}
+	}
+	switch hasFloor := s.State.Subscribed(floorOf(group), t.Name); {
+	case len(resets) > 0:
+		s.passOn(resets, readers)
+		return
+	case !hasFloor && len(decided) > 0 && len(readers) == 0:
+		return
+	case !hasFloor:
+		for _, c := range append(decided, state.OffsetCommit{Topic: t.Name, Queue: state.WholeTopic, Offset: state.Undecided}) {
+			c.Group, c.Generation = floorOf(group), 0
+			s.add(state.AppendStartOffsets(nil, []state.OffsetCommit{c}))
+		}
+	}
+	for _, c := range own {
+		slowest := s.State.Range(consumequeue.Key{Topic: t.ID, Queue: c.Queue}).Max
+		for _, name := range readers {
+			s.pace.Step()
+			if next, ok := backlog.Next(s.State, name, t.Name, c.Queue); ok {
+				slowest = min(slowest, next)
+			}
+		}
+		if c.Offset != slowest {
+			c.Offset = slowest
+			s.add(state.AppendCommitOffsets(nil, []state.OffsetCommit{c}))
+		}
+	}
+}
+
+// passOn applies the resets of a consumer group's offsets in one topic to its instances, or leaves them to the next.
+func (s *sweep) passOn(resets []state.OffsetCommit, readers []string) {
+	if len(readers) == 0 {
+		s.remove(floorOf(resets[0].Group), resets[0].Topic)
+	}
+	for _, c := range resets {
+		for _, name := range readers {
+			s.add(state.AppendResetOffset(nil, state.OffsetCommit{Group: name, Topic: c.Topic, Queue: c.Queue, Offset: c.Offset}))
+		}
+		s.add(state.AppendResetTold(nil, c))
+	}
+}
+
+func (s *sweep) remove(name, topic string) {
+	s.add(state.AppendEndSubscription(nil, name, topic, math.MaxInt64, true))
+}
+
+func (s *sweep) add(command []byte) { s.commands = append(s.commands, command) }
+
+// propose reports whether the commands that were added since the last call have all been applied, in their order.
+func (s *sweep) propose(ctx context.Context) bool {
+	commands := s.commands
+	s.commands = nil
+	for part := range slices.Chunk(commands, commandsPerProposal) {
+		if _, err := rpc.ProposeAndWait(ctx, s.Proposer.ProposeReserved, slices.Concat(part...), len(part)); err != nil {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,95 @@
+package proxy
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/raftmq/raftmq/internal/topicattr"
+	"github.com/raftmq/raftmq/remoting"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+// instance tells brokers which consumer a request is from, and since when it subscribes. They need that if its consumer
+// group broadcasts. Every consumer says it, so that a change of that setting takes effect at once.
+type instance struct {
+	session     *session
+	hasShutDown atomic.Bool
+
+	mu     sync.Mutex
+	joined map[string]time.Time // by topic
+}
+
+// joinedAt returns when this session first saw the client ask for a topic.
+func (in *instance) joinedAt(topic string) time.Time {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if in.joined == nil {
+		in.joined = map[string]time.Time{}
+	}
+	if in.joined[topic].IsZero() {
+		in.joined[topic] = time.Now()
+	}
+	return in.joined[topic]
+}
+
+// noteSubscriptions joins the topics in the client's settings, and forgets the others.
+func (in *instance) noteSubscriptions() {
+	subscribed := map[string]bool{}
+	for _, s := range in.session.registration.subscriptions() {
+		subscribed[s.Topic] = true
+		in.joinedAt(s.Topic)
+	}
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	maps.DeleteFunc(in.joined, func(topic string, _ time.Time) bool { return !subscribed[topic] })
+}
+
+// identify returns req, or a copy with protocol.FieldInstance and its companions if they belong there.
+func (in *instance) identify(req *remoting.Command) *remoting.Command {
+	id := protocol.Field{Key: protocol.FieldInstance, Value: in.session.id}
+	switch req.Code {
+	case protocol.CodePopMessage, protocol.CodeNotification:
+		topic, _ := req.Ext.Get("topic")
+		joined := in.joinedAt(topic)
+		return withFields(req, id, protocol.Field{Key: protocol.FieldJoined, Value: strconv.FormatInt(joined.UnixMilli(), 10)},
+			protocol.Field{Key: protocol.FieldJoinedAgo, Value: strconv.FormatInt(time.Since(joined).Milliseconds(), 10)})
+	case protocol.CodeAckMessage, protocol.CodeBatchAckMessage, protocol.CodeChangeMessageInvisibleTime:
+		return withFields(req, id)
+	case protocol.CodeUnregisterClient:
+		if in.hasShutDown.Load() {
+			return withFields(req, id)
+		}
+	}
+	return req
+}
+
+func withFields(req *remoting.Command, more ...protocol.Field) *remoting.Command {
+	copied := *req
+	copied.Ext = slices.Concat(req.Ext, more)
+	return &copied
+}
+
+// join has the brokers replicate where the client starts, if its consumer group broadcasts. Otherwise only this proxy
+// would know until the client's first receive. A notification does that, and leases nothing. The next heartbeat makes
+// up for a failure.
+func (in *instance) join(ctx context.Context, group string) {
+	s := in.session
+	if group == "" || !topicattr.Broadcasts(s.proxy.groups.cached(ctx, group).Attributes) {
+		return
+	}
+	var all sync.WaitGroup
+	for _, subscription := range s.registration.subscriptions() {
+		brokers, _ := s.proxy.routes.readable(ctx, subscription.Topic, "") // its receives report the error
+		for _, broker := range brokers {
+			req := command(protocol.CodeNotification, &protocol.NotificationHeader{ConsumerGroup: group, Topic: subscription.Topic, QueueID: protocol.AnyQueue}, nil)
+			req.Ext = append(req.Ext, floorField(topicattr.NoPriorityOrder)...) // as in awaitMessage
+			all.Go(func() { _, _ = s.brokers.invokeIdempotent(ctx, broker, req) })
+		}
+	}
+	all.Wait()
+}
