@@ -89,6 +89,9 @@ func (g *Registrar) start(ctx context.Context, addr string) (stop func()) {
 	var running sync.WaitGroup
 	wake := g.add(addr)
 	running.Go(func() { g.keep(ctx, addr, wake) })
+	if g.options.UseTLS {
+		running.Go(func() { g.tryCertificates(ctx, addr) })
+	}
 	if addr == resolve.NameOf(addr) {
 		running.Go(func() { g.followName(ctx, addr) })
 	}

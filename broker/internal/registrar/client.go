@@ -63,6 +63,7 @@ type Client struct {
 
 	options   *settings.Config
 	transport *remoting.Client
+	dial      func(ctx context.Context, addr string) (net.Conn, error)
 	servers   resolve.Servers
 	signer    *signer
 	kvWrites  chan *remoting.Request // from NameServers, for KV.run
@@ -76,6 +77,7 @@ func NewClient(o *settings.Config, dial func(ctx context.Context, addr string) (
 	if dial == nil {
 		dial = resolve.DialWithin(registerTimeout)
 	}
+	c.dial = dial
 	c.transport = remoting.NewClient(remoting.ClientOptions{Dial: c.servers.Dialer(dial), Handler: remoting.HandlerFunc(c.serve),
 		Language: protocol.Java, Version: protocol.Version, Logger: logger})
 	return c

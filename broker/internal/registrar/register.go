@@ -74,6 +74,7 @@ type Registrar struct {
 	withdrawnAt  map[string]time.Time // by NameServer: since when it has not listed this withdrawn member
 	listsAliases map[string]bool      // the NameServers whose routes list follower aliases
 	lacksStatic  map[string]bool      // the NameServers that know no static topics
+	distrust     map[string]string    // by NameServer: why the last TLS handshake was refused
 	lastID       int64                // under which it registered last, -1 if it did not
 }
 
@@ -82,7 +83,7 @@ type Registrar struct {
 func New(o *settings.Config, client *Client, st *state.State, settings *settings.Settings, status func() raftlog.Status, hasLease func() bool, roles *replica.Roles, logger hclog.Logger) *Registrar {
 	g := &Registrar{
 		options: o, client: client, Topics: NewTopicLog(st, settings), status: status, hasLease: hasLease, roles: roles, logger: logger, reloaded: wait.NewBell(),
-		barrier: newBarrier(), wakes: map[string]wait.Bell{},
+		barrier: newBarrier(), distrust: map[string]string{}, wakes: map[string]wait.Bell{},
 		states: map[string]string{}, withdrawnAt: map[string]time.Time{}, listsAliases: map[string]bool{}, lacksStatic: map[string]bool{}, lastID: -1,
 		Joining: func() bool { return false },
 	}

@@ -223,7 +223,7 @@ func TestAChangedNameServerSecretIsTriedAtOnce(t *testing.T) {
 	})
 }
 
-// A node's certificate is replaced by one that the CA has not signed.
+// The certificate of a node, and then that of a NameServer, is replaced by one that the CA has not signed.
 func TestAChangedCertificateIsTriedAtOnce(t *testing.T) {
 	onSecureSite(t, func(h *history) {
 		dir, until := vfs.MemDir(t), time.Now().AddDate(1, 0, 0)
@@ -257,6 +257,11 @@ func TestAChangedCertificateIsTriedAtOnce(t *testing.T) {
 		issue(h.nodes[2].Name, stranger)
 		h.awaitMismatch("certificates of " + h.nodes[2].Name)
 		issue(h.nodes[2].Name, trusted)
+		h.must("cluster status")
+		issue(h.nameServers[1].Name, stranger)
+		h.Pass(10 * time.Second) // the nodes do not see its files
+		h.awaitMismatch("do not match those of " + h.config.Namesrv.Addrs[1])
+		issue(h.nameServers[1].Name, trusted)
 		h.must("cluster status")
 	})
 }

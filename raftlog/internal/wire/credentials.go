@@ -3,16 +3,15 @@ package wire
 import (
 	"bytes"
 	"context"
-	"crypto/tls"
 	"errors"
 	"maps"
-	"net"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/raftmq/raftmq/internal/keyring"
 	"github.com/raftmq/raftmq/internal/wait"
 )
 
@@ -151,8 +150,5 @@ func (p *Peer) CredentialsError() error {
 }
 
 func isAboutCredentials(err error) bool {
-	_, distrusts := errors.AsType[*tls.CertificateVerificationError](err)
-	op, ok := errors.AsType[*net.OpError](err)
-	isDistrusted := ok && op.Op == "remote error" // crypto/tls has no type for an alert of the other side
-	return distrusts || isDistrusted || errors.Is(err, ErrSecret)
+	return keyring.IsCertificateError(err) || errors.Is(err, ErrSecret)
 }
