@@ -17,13 +17,13 @@ import (
 // run while messages are carried forward or log is removed.
 type PendingQueue struct {
 	consumequeue.Key
-	Kind  Waiting // 0 for a delay level
+	Kind  Waiting
 	state *State
 }
 
 // PendingQueues returns the queues that have pending messages.
 func (s *State) PendingQueues() (all []PendingQueue) {
-	for kind, name := range [...]string{0: message.ScheduleTopic, HalfMessages: message.HalfTopic, TimedMessages: message.TimerTopic} {
+	for kind, name := range [...]string{DelayedMessages: message.ScheduleTopic, HalfMessages: message.HalfTopic, TimedMessages: message.TimerTopic} {
 		t := s.Topic(name)
 		for queue := int32(0); t != nil && queue < t.Queues(); queue++ {
 			if q := (PendingQueue{consumequeue.Key{Topic: t.ID, Queue: queue}, Waiting(kind), s}); q.Len() > 0 {
@@ -37,7 +37,7 @@ func (s *State) PendingQueues() (all []PendingQueue) {
 // Len returns the number of pending messages.
 func (q PendingQueue) Len() int64 {
 	r := q.state.Range(q.Key)
-	if q.Kind == 0 {
+	if q.Kind == DelayedMessages {
 		return offset.Lag(r, q.state.DelayCursor(q.Queue+1), 0)
 	}
 	return q.state.WaitCount(q.Kind, r.Max)
@@ -45,7 +45,7 @@ func (q PendingQueue) Len() int64 {
 
 // firstIn returns the first pending ordinal in [from, end), or end.
 func (q PendingQueue) firstIn(from, end offset.Queue) offset.Queue {
-	if q.Kind == 0 {
+	if q.Kind == DelayedMessages {
 		return min(max(from, q.state.DelayCursor(q.Queue+1)), end)
 	}
 	var one [1]offset.Queue
@@ -91,7 +91,7 @@ func (q PendingQueue) Originals(end offset.Physical, visit func(offset.Queue, co
 func (q PendingQueue) Oldest() (oldest offset.Physical, err error) {
 	oldest = math.MaxInt64
 	err = q.Originals(oldest, func(_ offset.Queue, u consumequeue.Unit) bool { oldest = u.Position; return false })
-	if q.Kind != 0 {
+	if q.Kind != DelayedMessages {
 		q.Copies(oldest, func(c compacted.Survivor) bool { oldest = min(oldest, c.Position); return true })
 	} else if first, ok := q.state.Carried().Next(q.Key, q.state.DelayCursor(q.Queue+1)); ok { // all later ones are pending too
 		at, _, _ := q.state.Carried().OldestFrom(q.Key, first.Ordinal)

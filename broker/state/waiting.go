@@ -19,8 +19,9 @@ import (
 type Waiting uint8
 
 const (
-	HalfMessages  Waiting = 1 // pending until their transaction ends
-	TimedMessages Waiting = 2 // scheduled messages, pending until their delivery time
+	DelayedMessages Waiting = 0 // those of a delay level, which has a cursor instead of open waits
+	HalfMessages    Waiting = 1 // pending until their transaction ends
+	TimedMessages   Waiting = 2 // scheduled messages, pending until their delivery time
 
 	// DiscardedMessages are those of message.CheckMaxTimeTopic, by ordinal. They are open until they are resumed, but
 	// expire like any message. It needs LevelProgress.

@@ -86,7 +86,7 @@ func (t *Cleaner) pendingToCarry(l Limits, v *LogView, end offset.Physical) (que
 
 // nextRelease returns the position of the next message of q, if that is a delay level and the message is due.
 func (t *Cleaner) nextRelease(q state.PendingQueue) (at offset.Physical, isDue bool) {
-	if q.Kind != 0 {
+	if q.Kind != state.DelayedMessages {
 		return 0, false
 	}
 	cursor := t.state.DelayCursor(q.Queue + 1)
