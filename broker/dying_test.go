@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/internal/admin/msgsearch"
 	"github.com/raftmq/raftmq/internal/admin/msgtrace"
 	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/internal/vfs"
@@ -171,8 +172,9 @@ func TestAConsumersQuestionOutlivesItsLeader(t *testing.T) {
 		protocol.CodeGetTopicConfig:             fields("topic", "T"),
 		protocol.CodeGetSubscriptionGroupConfig: fields("group", "g"),
 		msgtrace.CodeFindCopies:                 nil,
+		msgsearch.CodeSearch:                    fields("topic", "T"),
 	}
-	bodies := map[int32][]byte{msgtrace.CodeFindCopies: []byte(`{"key":"k"}`)}
+	bodies := map[int32][]byte{msgsearch.CodeSearch: []byte(`{}`), msgtrace.CodeFindCopies: []byte(`{"key":"k"}`)}
 	for code, ext := range questions {
 		t.Run(fmt.Sprint("request ", code), func(t *testing.T) {
 			withDoors(t, func(g *testGroup, leader int) {

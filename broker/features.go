@@ -100,6 +100,7 @@ var features = []feature{
 			Topics: m.topics, Scheduled: m.scheduled, Backlog: m.backlog, Committer: m.committer, LongPollCount: m.longPolls.Count,
 			Host: m.host, ViaAlias: m.viaAlias, HasAliases: m.registrar.HasAliases, FanOuts: m.fanOuts, TransferLeadership: m.transferLeadership,
 			DiskUsage: m.diskUsage, Events: m.events, Metrics: m.metrics, Catalog: m.catalog, GroupClock: m.groupClock, Advertise: m.advertise,
+			Searcher: m.searcher,
 			FindCopies: func(ctx context.Context, q msgtrace.Query, v msgtrace.Viewer) msgtrace.Copies {
 				return m.inspector().FindCopies(ctx, q, v)
 			},

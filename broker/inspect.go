@@ -11,6 +11,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/clock"
 	"github.com/raftmq/raftmq/broker/internal/offsets"
+	"github.com/raftmq/raftmq/broker/internal/search"
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
@@ -38,6 +39,7 @@ type Inspector struct {
 	groupClock  *clock.Group
 	delayLevels message.DelayLevels
 	settings    *settings.Settings
+	searcher    *search.Searcher
 
 	Authority
 }
@@ -55,7 +57,7 @@ func (m *member) inspector() *Inspector {
 		state: m.State, backlog: m.backlog, clients: m.clients,
 		groups:     groupInspector{m.State, m.backlog, m.clients.Consumers, m.queueOwners},
 		lagHistory: m.lagHistory, groupClock: m.groupClock, delayLevels: m.router.Delays, Authority: Authority{m.auth}, settings: m.settings,
-		LightQueues: m.lightQueues,
+		LightQueues: m.lightQueues, searcher: m.searcher,
 	}
 }
 

@@ -6,17 +6,18 @@ import (
 	"errors"
 	"math"
 	"slices"
-	"sort"
 	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/backlog"
 	"github.com/raftmq/raftmq/broker/internal/msginfo"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/broker/internal/search"
 	"github.com/raftmq/raftmq/broker/internal/selector"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/subscription"
 	"github.com/raftmq/raftmq/consumequeue"
+	"github.com/raftmq/raftmq/internal/admin/msgsearch"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/tier"
 	"github.com/raftmq/raftmq/internal/topicattr"
@@ -191,7 +192,7 @@ func appendNewestUnits(s *state.State, messages state.MessageReader, dst []consu
 		}
 		end = min(end, after)
 	}
-	for from := newestFrom(s, k, offset.Range{Min: bounds.Min, Max: end}, limit); from < end; {
+	for from := search.NewestFrom(s, k, offset.Range{Min: bounds.Min, Max: end}, limit); from < end; {
 		before := len(dst)
 		var err error
 		dst, err = messages.Units(dst, k, from, int(end-from))
@@ -205,13 +206,18 @@ func appendNewestUnits(s *state.State, messages state.MessageReader, dst []consu
 	return dst, nil
 }
 
-// newestFrom returns the queue offset at which the last limit messages in r begin. Holes do not count.
-func newestFrom(s *state.State, k consumequeue.Key, r offset.Range, limit int) offset.Queue {
-	after := s.HolesFrom(k, r.Max)
-	return r.Min + offset.Queue(sort.Search(int(r.Max-r.Min), func(i int) bool {
-		from := r.Min + offset.Queue(i)
-		return int64(r.Max-from)-(s.HolesFrom(k, from)-after) <= int64(limit)
-	}))
+// SearchStep returns the next page of a search of a whole topic, with only the visible messages. found is false if the
+// topic does not exist.
+func (i *Inspector) SearchStep(ctx context.Context, topic string, q msgsearch.Query,
+	visible func(*message.Message) bool) (page msgsearch.Page, found bool, err error) {
+	t := i.state.Topic(topic)
+	if t == nil {
+		return page, false, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, rpc.ArchiveWaitMax)
+	defer cancel()
+	page, err = i.searcher.Step(ctx, t, q, visible)
+	return page, true, err
 }
 
 // Delivery statuses of a message in a consumer group, the values of Fate.Fate.
@@ -288,13 +294,11 @@ func (i deliveryTracer) setStatus(f *Fate, g *state.Group, sub subscription.Reco
 	var excluded bool
 	f.Filter, excluded = decisiveFilter(i.backlog.Filters(g.Name, t.Name, m.QueueID, m.QueueOffset, passed), m)
 	switch {
-	case sub.Broadcast && !excluded:
+	case sub.Broadcast && !excluded, topicattr.Broadcasts(g.Attributes):
 		f.Fate = FateBroadcast
 	case standing == state.Taken:
 		f.Fate, f.Deliveries, f.Due = i.leaseStatus(q, lease), lease.Deliveries, i.leaseEnd(lease.Until)
 	case i.setRetryStatus(f, m):
-	case passed && !excluded && topicattr.Broadcasts(g.Attributes): // perhaps no instance was there
-		f.Fate = FateBroadcast
 	case passed && i.wasSkipped(q, sub, t, m):
 		f.Fate = FateSkipped
 	case excluded && (passed || sub.Status != subscription.Abandoned):

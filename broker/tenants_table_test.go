@@ -18,6 +18,7 @@ import (
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/admin/deadletter"
 	"github.com/raftmq/raftmq/internal/admin/lightadmin"
+	"github.com/raftmq/raftmq/internal/admin/msgsearch"
 	"github.com/raftmq/raftmq/internal/admin/msgtrace"
 	"github.com/raftmq/raftmq/internal/admin/placement"
 	"github.com/raftmq/raftmq/internal/loss"
@@ -156,6 +157,7 @@ var probes = map[int32]probe{
 	deadletter.CodeAuditResend: {fields: "group=$group", body: `{"count":1}`},
 
 	msgtrace.CodeFindCopies: {body: `{"key":"k","topic":"$topic"}`},
+	msgsearch.CodeSearch:    {fields: "topic=$topic", body: `{}`},
 	admin.CodeTrimTopic:     {fields: "topic=$topic", body: `[0]`},
 	admin.CodeCheckChanges:  {body: `{}`},
 

@@ -106,7 +106,7 @@ func (q *deadLetterQueue) read(at offset.Queue) (*DeadLetter, error) {
 	return l, nil
 }
 
-// getDeadLetters answers with one page. It reads at most searchedMax dead letters, so with a filter a page may be short
+// getDeadLetters answers with one page. It reads at most scannedMax dead letters, so with a filter a page may be short
 // although more follow.
 func (h *consumerHandler) getDeadLetters() http.HandlerFunc {
 	return serveQuery(h.router, errNoConsumer, func(_ *broker.Inspector, r *http.Request) (*DeadLetters, bool, error) {
@@ -126,7 +126,7 @@ func (h *consumerHandler) getDeadLetters() http.HandlerFunc {
 		}
 		page := &DeadLetters{Total: int64(q.bounds.Max - q.bounds.Min), Letters: []DeadLetter{}}
 		end := min(q.bounds.Max, offset.Queue(before))
-		for scanned := 0; end > q.bounds.Min && scanned < searchedMax && len(page.Letters) < max(1, min(limit, messagesMax)); scanned, end = scanned+1, end-1 {
+		for scanned := 0; end > q.bounds.Min && scanned < scannedMax && len(page.Letters) < max(1, min(limit, messagesMax)); scanned, end = scanned+1, end-1 {
 			l, err := q.read(end - 1)
 			if err != nil {
 				return nil, false, err

@@ -14,6 +14,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/console/internal/eventtext"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/admin/msgsearch"
 	"github.com/raftmq/raftmq/internal/msgformat"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/topicattr"
@@ -32,6 +33,7 @@ const (
 	messagesMax = 256     // in one answer
 	excerptMax  = 1 << 10 // bytes of each body there
 	bodyMax     = 1 << 20 // of a message that is asked for by itself
+	scannedMax  = 2048    // messages that one request for a filtered list reads
 )
 
 // Message is a stored message in the form that the console shows.
@@ -78,8 +80,8 @@ func viewMessage(m *message.Message, limit int) Message {
 	return v
 }
 
-// getMessages returns the newest messages of a topic, filtered by ?key=, ?until= or ?queue=. ?tag= and ?text= search
-// the newest searchedMax messages.
+// getMessages returns the newest messages of a topic, filtered by ?key=, ?until= or ?queue=. ?tag= and ?text= are for
+// the live tail, and reach only the newest scannedMax messages.
 func (h *messageHandler) getMessages() http.HandlerFunc {
 	return serveQuery(h.router, errNoTopic, func(i *broker.Inspector, r *http.Request) ([]Message, bool, error) {
 		topic, q := r.PathValue("topic"), r.URL.Query()
@@ -99,7 +101,7 @@ func (h *messageHandler) getMessages() http.HandlerFunc {
 			return nil, false, badParameter{"until", err}
 		}
 		limit = max(1, min(limit, messagesMax))
-		wanted := newSearch(q.Get("tag"), q.Get("text"))
+		tag, text := q.Get("tag"), msgsearch.NewText(q.Get("text"))
 		all := []Message{}
 		show := func(m *message.Message) {
 			if callerOf(r).readsMessage(m) { // the topics of scheduled and half messages hold those of all topics
@@ -108,9 +110,9 @@ func (h *messageHandler) getMessages() http.HandlerFunc {
 		}
 		if key := q.Get("key"); key != "" {
 			err = i.ByKey(topic, key, limit, show)
-		} else if wanted != nil {
-			err = i.Search(topic, int32(queue), until, searchedMax, func(m *message.Message) bool {
-				if wanted.matches(m) {
+		} else if tag != "" || q.Get("text") != "" {
+			err = i.Search(topic, int32(queue), until, scannedMax, func(m *message.Message) bool {
+				if own, _ := message.Property(m.Properties, message.PropertyTags); (tag == "" || own == tag) && text.IsIn(*m) {
 					show(m)
 				}
 				return len(all) < limit

@@ -37,4 +37,5 @@ const (
 	CheckChanges        = 32_199 // internal/admin
 	FindCopies          = 32_203 // internal/admin/msgtrace
 	AuditResend         = 32_204 // internal/admin/deadletter
+	SearchMessages      = 32_205 // internal/admin/msgsearch
 )

@@ -1,6 +1,9 @@
 package wait
 
-import "time"
+import (
+	"io"
+	"time"
+)
 
 const (
 	// paceSlice is how long a paced loop works, and then pauses.
@@ -19,11 +22,32 @@ type Pacer struct {
 
 // Step is called for each item, and sleeps if the slice is over. The caller must hold no lock that a message needs.
 func (p *Pacer) Step() {
-	switch p.steps++; {
-	case p.steps == 1:
+	if p.steps%paceSteps == 0 {
+		p.Pause()
+	}
+	p.steps++
+}
+
+// Pause is Step for items that take longer than a look at the clock.
+func (p *Pacer) Pause() {
+	switch {
+	case p.began.IsZero():
 		p.began = time.Now()
-	case p.steps%paceSteps == 0 && time.Since(p.began) >= paceSlice:
+	case time.Since(p.began) >= paceSlice:
 		time.Sleep(paceSlice)
 		p.began = time.Now()
 	}
+}
+
+// PacedWriter paces the goroutine that writes to w, as a Pacer does.
+func PacedWriter(w io.Writer) io.Writer { return &pacedWriter{w: w} }
+
+type pacedWriter struct {
+	w    io.Writer
+	pace Pacer
+}
+
+func (p *pacedWriter) Write(b []byte) (int, error) {
+	p.pace.Pause()
+	return p.w.Write(b)
 }

@@ -183,6 +183,7 @@ func (g *group) must(t *testing.T, args ...string) string {
 // node is one as dev status shows it.
 type node struct {
 	ID      string `json:"id"`
+	PID     int    `json:"pid"`
 	Alive   bool   `json:"alive"`
 	Role    string `json:"role"`
 	Admin   string `json:"admin"`

@@ -24,7 +24,7 @@ func TestMessagesAreFollowed(t *testing.T) {
 	p.clickOn(`//label[contains(., "Live tail")]/input`)
 	p.fill("Contains text", "zebra")
 	p.press("Search")
-	p.reads("Searched the newest", "No messages match")
+	p.reads("No messages match")
 	produce("-m", "a horse")
 	produce("-m", `{"animal":"ZEBRA"}`)
 	p.reads(`{"animal":"ZEBRA"}`)

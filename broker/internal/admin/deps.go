@@ -16,6 +16,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/registrar"
 	"github.com/raftmq/raftmq/broker/internal/replica"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/broker/internal/search"
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/internal/stats"
 	"github.com/raftmq/raftmq/broker/internal/topics"
@@ -54,13 +55,14 @@ type Deps struct {
 	Events              *events.Recorder
 	Metrics             *stats.Metrics
 	Catalog             *catalog.Catalog
+	Searcher            *search.Searcher
 	FindCopies          func(context.Context, msgtrace.Query, msgtrace.Viewer) msgtrace.Copies
 	Advertise           func(address string, done func()) error // gives clients another address of this member
 }
 
 // Feature lists the handlers of this package.
 var Feature = rpc.Feature[Deps]{
-	rpc.Factory(newTraces), rpc.Factory(newResendAudit),
+	rpc.Factory(newTraces), rpc.Factory(newSearches), rpc.Factory(newResendAudit),
 	rpc.Factory(newTrimmer), rpc.Factory(newChangeChecker),
 	rpc.Factory(newBrokerAdmin), rpc.Factory(newTopicAdmin), rpc.Factory(newGroupAdmin), rpc.Factory(newViews), rpc.Factory(newConsumerStats),
 	rpc.Factory(newBrokerStats), rpc.Factory(newConsumerStatus), rpc.Factory(newRelays), rpc.Factory(newQueueInspection), rpc.Factory(newSubscriptionAdmin),

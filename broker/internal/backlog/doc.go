@@ -19,7 +19,7 @@
 //	check.go    which part of each topic a change removes, and the report on it
 //	pending.go  the pending messages of the broker group, or of one topic
 //	since.go    whether a topic has got messages since a time
-//	messages.go the messages of a part of a queue, for counting those that a consumer skips
+//	messages.go the messages of a part of a queue, for searches and for counting those that a consumer skips
 //	age.go      where the messages of a given age end in each queue
 //
 // # Invariants

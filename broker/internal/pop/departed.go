@@ -111,7 +111,7 @@ func (d *departedFilters) findSkips(skips *instances.CountSkips, filters []depar
 	mayMatch := func(tagsCode int64) bool {
 		return slices.ContainsFunc(filters, func(f departedFilter) bool { return f.selector.MayMatch(tagsCode) })
 	}
-	err := backlog.EachMessage(d.state, k, passed, mayMatch, func(at offset.Queue, stored []byte) {
+	err := backlog.EachMessage(d.state, d.state.NonBlocking(), k, passed, mayMatch, func(at offset.Queue, stored []byte) {
 		waited := false
 		for i := range filters {
 			if f := &filters[i]; at < endOf(f) && f.selector.Selects(message.StoredProperties(stored)) {

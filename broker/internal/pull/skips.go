@@ -87,7 +87,7 @@ func (c *contest) eachCandidate(s *state.State, q *pull, end offset.Queue, visit
 	mayMatch := func(tagsCode int64) bool {
 		return slices.ContainsFunc(c.rivals, func(v clients.Variant) bool { return v.Filter.MayMatch(tagsCode) })
 	}
-	return backlog.EachMessage(s, q.key, offset.Range{Min: q.from, Max: end}, mayMatch, visit)
+	return backlog.EachMessage(s, s.NonBlocking(), q.key, offset.Range{Min: q.from, Max: end}, mayMatch, visit)
 }
 
 // eachLightMessage visits the messages of a light queue from q.from up to end.

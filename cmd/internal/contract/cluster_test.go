@@ -54,10 +54,14 @@ func (c cluster) run(line string) (string, error) {
 }
 
 func (c cluster) runWithInput(line string, in io.Reader) (string, error) {
+	return c.runWithStreams(line, in, io.Discard)
+}
+
+func (c cluster) runWithStreams(line string, in io.Reader, notes io.Writer) (string, error) {
 	var out strings.Builder
 	host := c.Net.Host(simcluster.ClientHost)
 	err := cli.Run(machine.With(c.Ctx, machine.Simulated{Dial: host.Dial, Listen: host.Listen}), command.Environment{
-		Args: strings.Fields("raftmq " + line), Stdin: in, Stdout: &out, Stderr: io.Discard, Dial: host.Dial,
+		Args: strings.Fields("raftmq " + line), Stdin: in, Stdout: &out, Stderr: notes, Dial: host.Dial,
 		Environ: []string{"NAMESRV_ADDR=" + c.NameServers[0], "ROCKETMQ_ACCESS_KEY=root", "ROCKETMQ_SECRET_KEY=" + password},
 	})
 	return out.String(), err

@@ -17,8 +17,8 @@ import (
 
 // New returns the family of commands.
 func New(env command.Environment) *cobra.Command {
-	return command.Group("message", "Trace a message, or redeliver it to one consumer group",
-		"  raftmq message trace 4711 --topic orders\n  raftmq message redeliver 4711 --group billing", newTrace(env), newRedeliver(env))
+	return command.Group("message", "Find or trace a message, or redeliver it to one consumer group",
+		"  raftmq message trace 4711 --topic orders\n  raftmq message redeliver 4711 --group billing", newSearch(env), newTrace(env), newRedeliver(env))
 }
 
 type flags struct {

@@ -1,6 +1,6 @@
-// Package messagecmd has the commands below raftmq message: trace and redeliver.
+// Package messagecmd has the commands below raftmq message: search, trace and redeliver.
 //
 // # What it is not
 //
-// It only reads flags (commands.go) and prints (print.go). internal/admin/msgtrace does the work, for the console too.
+// It only reads flags and prints. internal/admin/msgsearch and msgtrace do the work, for the console too.
 package messagecmd

@@ -69,8 +69,8 @@ func (o *topicExtractCommand) run(cmd *cobra.Command, dir string) (err error) {
 			return err
 		}
 		m.QueueOffset = at
-		v := viewMessage(client.Queue{Broker: group, ID: m.QueueID}, &m)
+		v := command.ViewMessage(client.Queue{Broker: group, ID: m.QueueID}, &m)
 		v.Topic = m.Topic
-		return out.Encode(v.json())
+		return out.Encode(v.JSON())
 	})
 }

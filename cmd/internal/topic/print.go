@@ -11,7 +11,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -63,49 +62,6 @@ func newPrinter(ctx context.Context, cmd *cobra.Command, asJSON bool, count int,
 	return p
 }
 
-// messageView is the JSON line of a message.
-type messageView struct {
-	Topic      string            `json:"topic,omitempty"` // only from raftmq topic extract
-	Broker     string            `json:"broker"`
-	Queue      int32             `json:"queue"`
-	Offset     int64             `json:"queue_offset"`
-	Stored     time.Time         `json:"stored"`
-	Properties map[string]string `json:"properties,omitempty"`
-	Body       string            `json:"body"`
-	Encoding   string            `json:"encoding,omitempty"` // "base64" if the body is not valid UTF-8
-	// Unreadable says why the body cannot be shown.
-	Unreadable string `json:"unreadable,omitempty"`
-	Flag       int32  `json:"flag,omitempty"` // the application's own
-}
-
-func viewMessage(q client.Queue, m *message.Message) messageView {
-	v := messageView{Broker: q.Broker, Queue: q.ID, Offset: int64(m.QueueOffset), Stored: time.UnixMilli(m.StoreTimestamp),
-		Flag: m.Flag, Properties: msgformat.Properties(m.Properties)}
-	if err := client.Decompress(m); err != nil {
-		v.Unreadable = fmt.Sprintf("%d bytes, %v", len(m.Body), err)
-	} else {
-		v.Body = string(m.Body)
-	}
-	return v
-}
-
-// json returns the view for JSON output. A body that is not valid UTF-8 is base64-encoded, because JSON would replace
-// the invalid bytes.
-func (v messageView) json() messageView {
-	if encoding, text := msgformat.Body([]byte(v.Body), utf8.Valid); encoding != msgformat.Text {
-		v.Body, v.Encoding = text, encoding
-	}
-	return v
-}
-
-// text returns the body or, in parentheses, the reason why it is unreadable.
-func (v *messageView) text() string {
-	if v.Unreadable != "" {
-		return "(" + v.Unreadable + ")"
-	}
-	return v.Body
-}
-
 // print prints m unless there have been enough messages; it reports whether it did.
 func (p *printer) print(q client.Queue, m *message.Message) bool {
 	p.mu.Lock()
@@ -114,13 +70,13 @@ func (p *printer) print(q client.Queue, m *message.Message) bool {
 		return false
 	}
 	p.idle.Restart()
-	switch v := viewMessage(q, m); {
+	switch v := command.ViewMessage(q, m); {
 	case v.Unreadable != "" && p.group != "":
 		p.mu.writeErr = fmt.Errorf("the message at %s/%d@%d cannot be read (%s), and was not committed\n"+
 			"to skip it: raftmq group reset %s --topic %s --queue %[1]s/%[2]d --to %[7]d",
 			v.Broker, v.Queue, v.Offset, v.Unreadable, shell.Quote(p.group), shell.Quote(q.Topic), v.Offset+1)
 	case v.Unreadable != "" && (p.raw != nil || p.csv):
-		fmt.Fprintf(p.warn, "skipped %s/%d@%d %s\n", v.Broker, v.Queue, v.Offset, v.text())
+		fmt.Fprintf(p.warn, "skipped %s/%d@%d %s\n", v.Broker, v.Queue, v.Offset, v.Text())
 		p.mu.skipped++
 	default:
 		p.mu.writeErr = p.write(v)
@@ -135,14 +91,14 @@ func (p *printer) print(q client.Queue, m *message.Message) bool {
 	return true
 }
 
-func (p *printer) write(v messageView) error {
+func (p *printer) write(v command.MessageView) error {
 	if p.json {
-		return msgformat.NewEncoder(p.out).Encode(v.json())
+		return msgformat.NewEncoder(p.out).Encode(v.JSON())
 	}
 	if p.csv {
 		return p.writeRow(v)
 	}
-	text := v.text()
+	text := v.Text()
 	if command.IsTerminal(p.out) {
 		text = command.Plain(text)
 	}
@@ -155,7 +111,7 @@ func (p *printer) write(v messageView) error {
 }
 
 // writeRow writes a message as CSV, after the header if it is the first.
-func (p *printer) writeRow(v messageView) error {
+func (p *printer) writeRow(v command.MessageView) error {
 	w := msgformat.CSVWriter{Out: p.out, LineEnd: "\r\n"}
 	if !p.mu.headed {
 		if err := w.Write("broker", "queue", "queue_offset", "stored", "tag", "keys", "properties", "encoding", "body"); err != nil {

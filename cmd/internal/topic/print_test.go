@@ -30,9 +30,9 @@ func TestUnprintedMessagesAreNotConsumed(t *testing.T) {
 }
 
 func TestUnreadableBodyIsExplained(t *testing.T) {
-	v := viewMessage(client.Queue{Broker: "b"}, &message.Message{Body: []byte("xyz"), SysFlag: message.FlagCompressed})
-	if v.Body != "" || !strings.HasPrefix(v.text(), "(3 bytes, compressed body: ") {
-		t.Errorf("%+v, %s", v, v.text())
+	v := command.ViewMessage(client.Queue{Broker: "b"}, &message.Message{Body: []byte("xyz"), SysFlag: message.FlagCompressed})
+	if v.Body != "" || !strings.HasPrefix(v.Text(), "(3 bytes, compressed body: ") {
+		t.Errorf("%+v, %s", v, v.Text())
 	}
 }
 

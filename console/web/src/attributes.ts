@@ -10,6 +10,7 @@ export const topicAttributes = [
 ] as const;
 export const groupAttributes = [
   {"choices":[],"default":"default","flag":"start","id":"start","input":"","liteOnly":false,"permanent":false},
+  {"choices":["clustering","broadcasting"],"default":"clustering","flag":"message-model","id":"message_model","input":"","liteOnly":false,"permanent":false},
   {"choices":[],"default":"","flag":"filter-grace","id":"filter_grace","input":"","liteOnly":false,"permanent":false},
   {"choices":[],"default":"100","flag":"priority-factor","id":"priority_factor","input":"number","liteOnly":false,"permanent":false},
   {"choices":[],"default":"","flag":"lite-parent","id":"lite_parent","input":"","liteOnly":false,"permanent":false},

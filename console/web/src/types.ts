@@ -75,12 +75,19 @@ export interface ProtocolWish {
 export interface Instances {
   await_reset?: string[];
   filters?: ProtocolFilterInForce[];
+  lags?: ProtocolInstanceLag[];
   shared_ids?: string[];
   skips?: ProtocolSkips[];
 }
 export interface ProtocolFilterInForce {
   clients?: string[];
   filter: string;
+  topic: string;
+}
+export interface ProtocolInstanceLag {
+  client: string;
+  connected: boolean;
+  lag: number;
   topic: string;
 }
 export interface ProtocolSkips {
@@ -857,6 +864,12 @@ export interface NewRetention {
 export interface Redelivery {
   message: string;
   topic?: string;
+}
+export interface SearchPage {
+  cursor?: string;
+  left: number;
+  messages: Message[];
+  searched: number;
 }
 export interface Summary {
   busiest_topics: TopicTotal[];

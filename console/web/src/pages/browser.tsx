@@ -12,16 +12,17 @@ import { Checkbox, Field } from "../ui/forms";
 import { Card, Empty, ErrorNotice, Time } from "../ui/layout";
 import { Table } from "../ui/table";
 import { useGroupColumn } from "./columns";
+import { useSearch } from "./search";
 
-const noFilter = { key: "", tag: "", text: "", until: "" };
+const noFilter = { key: "", tag: "", text: "", sql: "", from: "", until: "" };
 const liveRowsMax = 500;
-const searchedMax = 2048; // messages that a node searches by tag or text
 const responseMax = 32; // messages in one response
 
-/** MessageBrowser lists the newest messages of a topic that match a filter, once or live. */
+/** MessageBrowser lists the newest messages of a topic, follows them live, or searches all of them. */
 export function MessageBrowser(props: { topic: string }) {
   const t = useText();
   const f = useFormat();
+  const shown = useShown();
   const [typed, setTyped] = useState(noFilter);
   const [filter, setFilter] = useState(noFilter);
   const [searches, setSearches] = useState(0); // the same search again shows newer messages
@@ -29,17 +30,20 @@ export function MessageBrowser(props: { topic: string }) {
   const [format, setFormat] = useState<BodyFormat>("");
   const submit = (e: Event) => {
     e.preventDefault();
-    setFilter({ key: typed.key.trim(), tag: typed.tag.trim(), text: typed.text, until: typed.until && new Date(typed.until).toISOString() });
+    const utc = (time: string) => time && new Date(time).toISOString();
+    setFilter({ key: typed.key.trim(), tag: typed.tag.trim(), text: typed.text, sql: typed.sql.trim(), from: utc(typed.from), until: utc(typed.until) });
     setSearches(searches + 1);
   };
-  const field = (name: keyof typeof noFilter, label: string) => (
+  const field = (name: keyof typeof noFilter, label: string, isTime = false) => (
     <Field label={label}>
-      <input type="search" value={typed[name]} onInput={(e) => setTyped({ ...typed, [name]: e.currentTarget.value })} />
+      <input {...(isTime ? { type: "datetime-local", step: 1 } : { type: "search" })} value={typed[name]} disabled={name !== "key" && typed.key.trim() !== ""} onInput={(e) => setTyped({ ...typed, [name]: e.currentTarget.value })} />
     </Field>
   );
-  const query = String(new URLSearchParams(Object.entries(live ? { ...filter, until: "" } : filter).filter(([, v]) => v)));
-  const where = `/topics/${encodeURIComponent(props.topic)}/messages?${query}`;
-  const notes = [live && t("liveNote", { n: responseMax }), !filter.key && (filter.tag || filter.text) && t("searchedNote", { n: searchedMax })].filter((note) => note).join(" ");
+  const { key, tag, text, sql, from } = filter;
+  const scans = !live && !key && tag + text + sql + from !== "";
+  const query = String(new URLSearchParams(Object.entries(live ? { key, tag, text } : filter).filter(([, v]) => v)));
+  const where = `/topics/${encodeURIComponent(props.topic)}/${scans ? "search" : "messages"}?${query}`;
+  const notes = live ? t("liveNote", { n: responseMax }) : "";
   const empty = query ? (
     <Empty icon="search" title={t("noMessagesMatch")} />
   ) : (
@@ -47,7 +51,7 @@ export function MessageBrowser(props: { topic: string }) {
       <Command label={t("sendWith")} words={["topic", "produce", "-m", "hello"]} names={[props.topic]} />
     </Empty>
   );
-  const Results = live ? LiveResults : FetchedResults;
+  const Results = live ? LiveResults : scans ? SearchResults : FetchedResults;
   return (
     <>
       <Card>
@@ -55,17 +59,15 @@ export function MessageBrowser(props: { topic: string }) {
           {field("key", t("keyOrID"))}
           {field("tag", t("tag"))}
           {field("text", t("containsText"))}
-          {!live && (
-            <Field label={t("storedBefore", { zone: f.zone() })}>
-              <input type="datetime-local" step={1} value={typed.until} onInput={(e) => setTyped({ ...typed, until: e.currentTarget.value })} />
-            </Field>
-          )}
+          {!live && field("sql", t("sqlExpression"))}
+          {!live && field("from", t("storedAfter", { zone: f.zone() }), true)}
+          {!live && field("until", t("storedBefore", { zone: f.zone() }), true)}
           <FormatSelect format={format} choose={setFormat} />
           <button type="submit">{t("searchMessages")}</button>
           <Checkbox label={t("liveTail")} checked={live} set={setLive} />
         </form>
       </Card>
-      <Results where={where} key={where + searches} format={format} notes={notes} empty={empty} />
+      <Results where={where} key={`${where} ${searches} ${shown}`} format={format} notes={notes} empty={empty} />
     </>
   );
 }
@@ -88,6 +90,24 @@ function newest(parts: Parts<Message[]>): InGroup<Message>[] {
 function FetchedResults(props: ResultProps) {
   const { value, failure } = useFetchFrom<Message[]>(useShown(), props.where);
   return <MessageTable {...props} messages={value && newest(value)} failure={failure} />;
+}
+
+/** SearchResults shows matches and progress while a whole topic is searched. */
+function SearchResults(props: ResultProps) {
+  const t = useText();
+  const { messages, searched, total, parts, failure, isRunning, stop, resume } = useSearch(useShown(), props.where);
+  const isDone = parts.length === 0;
+  return (
+    <>
+      <div class="search-progress">
+        <span role="status">{t("searchProgress", { searched, total, found: messages.length })}</span>
+        {!isDone && <progress aria-label={t("searchMessages")} value={searched} max={total || 1} />}
+        {!isDone && <button type="button" onClick={isRunning ? stop : resume}>{t(isRunning ? "stopSearch" : "continueSearch")}</button>}
+      </div>
+      <ErrorNotice failure={failure} />
+      <MessageTable {...props} messages={messages} empty={isDone ? props.empty : <Empty icon="search" title={t("noMatchYet")} />} />
+    </>
+  );
 }
 
 /** LiveResults keeps the messages that arrive while it is on the screen. */

@@ -12,7 +12,12 @@ export const messages = {
   searchMessages: ["Search", "查询"],
   liveTail: ["Live tail", "实时跟踪"],
   liveNote: ["Adds up to {n} new messages every two seconds.", "每两秒最多添加 {n} 条新消息。"],
-  searchedNote: ["Searched the newest {n} messages.", "已在最新的 {n} 条消息中查找。"],
+  storedAfter: ["Stored after ({zone})", "存储时间晚于（{zone}）"],
+  sqlExpression: ["SQL92 expression", "SQL92 表达式"],
+  searchProgress: ["Searched {searched} of {total} messages, found {found}.", "已查找 {searched} 条消息（共 {total} 条），找到 {found} 条。"],
+  stopSearch: ["Stop", "停止"],
+  continueSearch: ["Continue", "继续"],
+  noMatchYet: ["No match so far", "暂未找到匹配的消息"],
   noMessagesMatch: ["No messages match", "没有匹配的消息"],
 
   body: ["Body", "消息体"],

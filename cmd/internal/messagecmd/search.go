@@ -1,0 +1,180 @@
+package messagecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/raftmq/raftmq/broker/filter"
+	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/admin/msgsearch"
+	"github.com/raftmq/raftmq/internal/shell"
+	"github.com/raftmq/raftmq/internal/when"
+)
+
+type searchCommand struct {
+	client      command.Client
+	output      command.Output
+	query       msgsearch.Query
+	from, until string
+	count       int
+	resume      string
+}
+
+func newSearch(env command.Environment) *cobra.Command {
+	o := &searchCommand{}
+	cmd := &cobra.Command{
+		Use: "search TOPIC", Short: "Find the messages of a topic by time, tag, properties or text", Args: command.Usage(cobra.ExactArgs(1)),
+		Long: `Print the messages that meet all conditions, as they are found. The brokers read the topic from its newest
+message back into the archive, so a time range makes the search quicker. It needs the right to consume the topic.
+
+After Ctrl-C, --count matches or a failure, the command says how to continue. It fails if it was interrupted, or
+could not search a broker group. With -o json, each message is a line that raftmq topic produce can read.`,
+		Example: `  raftmq message search orders --text "order 1017"
+  raftmq message search orders --from 2h --tags refunded --sql "region = 'eu'" --count 10`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := o.check(); err != nil {
+				return err
+			}
+			return o.client.Connect(func(c *client.Client) error { return o.run(cmd, c, args[0]) })
+		},
+	}
+	o.client.Add(cmd, env)
+	o.client.AddBroker(cmd)
+	o.output.Add(cmd)
+	cmd.ValidArgsFunction = o.client.CompleteTopics()
+	cmd.Flags().StringVar(&o.query.Text, "text", "", "`TEXT` in the body or a property, in any letter case")
+	cmd.Flags().StringVar(&o.query.Tags, "tags", "", "`TAGS`, such as \"a || b\"")
+	cmd.Flags().StringVar(&o.query.SQL, "sql", "", "SQL92 `EXPRESSION` on the properties")
+	cmd.Flags().StringVar(&o.from, "from", "", "stored at or after this `TIME`, such as 2h or \"2026-01-31 14:00\"")
+	cmd.Flags().StringVar(&o.until, "until", "", "stored at or before this `TIME`")
+	cmd.Flags().IntVar(&o.count, "count", 0, "stop after `N` matches")
+	cmd.Flags().StringVar(&o.resume, "continue", "", "continue at the `POSITION` that an earlier search has printed")
+	return cmd
+}
+
+func (o *searchCommand) check() (err error) {
+	if o.query.From, err = parseBound("--from", o.from); err != nil {
+		return err
+	}
+	if o.query.Until, err = parseBound("--until", o.until); err != nil {
+		return err
+	}
+	switch _, err := filter.Compile(o.query.SQL); {
+	case err != nil && o.query.SQL != "":
+		return command.Usagef("--sql: %w", err)
+	case o.until != "" && o.query.Until.Before(o.query.From):
+		return command.Usagef("--until %s is before --from %s", o.until, o.from)
+	case o.count < 0:
+		return command.Usagef("--count %d: must not be negative", o.count)
+	}
+	return o.output.Check()
+}
+
+func parseBound(flag, text string) (t time.Time, err error) {
+	if text == "" {
+		return t, nil
+	}
+	if t, err = when.Parse(text, time.Now()); err != nil {
+		return t, command.Usagef("%s: %w", flag, err)
+	}
+	return t, nil
+}
+
+// searchPart is a broker group that has messages left to search.
+type searchPart struct {
+	broker, cursor string
+	left           int64
+}
+
+// parts returns where the search begins. A broker group that is down is in no route, so all of them are asked.
+func (o *searchCommand) parts(ctx context.Context, c *client.Client, topic string) (all []searchPart, _ error) {
+	ctx, cancel := command.WithTimeout(ctx, o.client.Timeout)
+	defer cancel()
+	if _, err := c.Route(ctx, topic); err != nil {
+		return nil, err
+	}
+	if o.resume != "" {
+		for part := range strings.SplitSeq(o.resume, ",") {
+			broker, cursor, ok := strings.Cut(part, ":")
+			if !ok {
+				return nil, command.Usagef("--continue: this is not a position that a search has printed")
+			}
+			all = append(all, searchPart{broker: broker, cursor: cursor})
+		}
+		return all, nil
+	}
+	leaders, err := admin.Registered(ctx, c, "")
+	if err != nil {
+		return nil, err
+	}
+	for _, leader := range leaders.All {
+		all = append(all, searchPart{broker: leader.Name})
+	}
+	absent, err := c.Admin().Absent(ctx, "")
+	for _, name := range absent {
+		all = append(all, searchPart{broker: name})
+	}
+	return all, err
+}
+
+// run asks the broker groups in turn, because they may share machines with each other and with live traffic.
+func (o *searchCommand) run(cmd *cobra.Command, c *client.Client, topic string) error {
+	ctx, cancel := command.WhileWritable(cmd.Context())
+	defer cancel()
+	waiting, err := o.parts(ctx, c, topic)
+	if err != nil {
+		return err
+	}
+	p := &searchPrinter{out: cmd.OutOrStdout(), notes: cmd.ErrOrStderr(), asJSON: o.output.Format == "json"}
+	var failed []searchPart
+	var failures []error
+	for len(waiting) > 0 && (o.count == 0 || p.matches < o.count) {
+		part := waiting[0]
+		page, err := o.ask(ctx, c, topic, part, max(o.count-p.matches, 0))
+		if ctx.Err() != nil {
+			failures = append(failures, errors.New("the search was stopped"))
+			break
+		}
+		switch waiting = waiting[1:]; {
+		case client.IsUnauthorized(err):
+			p.clearProgress()
+			return err
+		case err != nil:
+			failed, failures = append(failed, part), append(failures, fmt.Errorf("broker group %s was not searched to its end: %w", part.broker, err))
+			continue
+		case page.Cursor != "":
+			waiting = append(waiting, searchPart{part.broker, page.Cursor, page.Left})
+		}
+		if err := p.print(part.broker, page, waiting); err != nil {
+			return err
+		}
+	}
+	p.finish()
+	var positions []string
+	for _, part := range slices.Concat(waiting, failed) {
+		positions = append(positions, part.broker+":"+part.cursor)
+	}
+	if len(positions) > 0 {
+		fmt.Fprintln(p.notes, "To search the rest, add: --continue", shell.Quote(strings.Join(positions, ",")))
+	}
+	return errors.Join(failures...)
+}
+
+func (o *searchCommand) ask(ctx context.Context, c *client.Client, topic string, part searchPart, limit int) (page msgsearch.Page, _ error) {
+	q := o.query
+	q.Cursor, q.Limit = part.cursor, limit
+	leaders := []admin.Leader{admin.RegisteredLeader(c, "", part.broker)}
+	results := admin.EachLeader(ctx, leaders, admin.Policy{Retry: true, Timeout: o.client.Timeout}, func(ctx context.Context, l admin.Leader) (err error) {
+		page, err = msgsearch.Ask(ctx, l, topic, q)
+		return err
+	})
+	return page, results[0].Err
+}

@@ -1,0 +1,74 @@
+package console
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+)
+
+var haystack = flag.Int("haystack", 0, "number of messages among which TestAWholeTopicIsSearched also measures a search")
+
+func TestAWholeTopicIsSearched(t *testing.T) {
+	t.Parallel()
+	cluster := startNodes(t, 3)
+	cluster.must(t, "topic", "create", "sales")
+	cluster.must(t, "topic", "produce", "sales", "-m", "<b>Order 1017</b>", "--property", "region=eu")
+	cluster.must(t, "bench", "produce", "--topic", "sales", "--messages", fmt.Sprint(max(*haystack, 9000)), "--concurrency", "512", "--warmup", "0s")
+	p := open(t, cluster.all(t)[0].Admin, "en")
+	search := func(label, text string) {
+		p.visit("/topics/sales")
+		p.fill(label, text)
+		p.press("Search")
+	}
+	search("SQL92 expression", "region IS NULL")
+	p.reads("found 128.")
+	p.press("Continue")
+	p.reads("found 256.")
+	search("SQL92 expression", "region =")
+	p.reads("invalid search")
+	search("Contains text", "order 1017")
+	if *haystack > 0 {
+		p.press("Stop")
+		p.screenshot("search-stopped")
+		p.press("Continue")
+	}
+	p.reads("<b>Order 1017</b>", "found 1.")
+	p.gone("progress")
+	p.screenshot("search")
+
+	for round := 0; *haystack > 0 && round < 3; round++ {
+		t.Log("without a search:", cluster.must(t, liveTraffic("10s")...), cluster.memory(t))
+		var report strings.Builder
+		live := cluster.command(liveTraffic("1h")...)
+		live.Stdout = &report
+		if err := live.Start(); err != nil {
+			t.Fatal(err)
+		}
+		began := time.Now()
+		p.press("Search")
+		p.reads("No match so far")
+		p.reads("found 1.")
+		p.gone("progress")
+		took, memory := time.Since(began), cluster.memory(t)
+		_ = live.Process.Signal(os.Interrupt) // the report shows a failure
+		_ = live.Wait()
+		t.Log("during a search of", took, &report, memory)
+	}
+}
+
+func liveTraffic(duration string) []string {
+	return []string{"bench", "e2e", "--rate", "200", "--warmup", "1s", "--duration", duration, "--no-progress"}
+}
+
+// memory returns the anonymous memory of the node of each member.
+func (g *group) memory(t *testing.T) (all []string) {
+	for _, n := range g.all(t) {
+		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.PID)) // only Linux has it
+		all = append(all, regexp.MustCompile(`RssAnon:.*`).FindString(string(status)))
+	}
+	return all
+}
