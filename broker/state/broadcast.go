@@ -14,6 +14,9 @@ const (
 // InstanceName returns the name under which an instance has its offsets and leases.
 func InstanceName(group, clientID string) string { return group + instanceMark + clientID }
 
+// BroadcastFloor returns the name that keeps the offsets at which a consumer group began to broadcast.
+func BroadcastFloor(group string) string { return InstanceName(group, "") }
+
 // SplitInstanceName is the inverse of InstanceName. It returns the name of a consumer group as it is.
 func SplitInstanceName(name string) (group, clientID string, isInstance bool) {
 	return strings.Cut(name, instanceMark)

@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -38,5 +39,6 @@ func runIsolated(t *testing.T, rows []*row) {
 		}
 	}
 	t.Setenv(isolated, "1")
-	run("unshare", "-rn", "sh", "-c", setUpNetwork, "-", os.Args[0], "-test.v", "-java", *javaVersion, "-rows", *onlyRows)
+	run("unshare", "-rn", "sh", "-c", setUpNetwork, "-", os.Args[0], "-test.v", "-test.run", t.Name(),
+		"-java", *javaVersion, "-rows", *onlyRows, "-instances", strconv.Itoa(*manyInstances))
 }

@@ -39,6 +39,12 @@ type row struct {
 	deliveries map[string]int     // by instance
 }
 
+// newRow completes r, and returns it.
+func newRow(r *row, name string) *row {
+	r.name, r.running, r.received, r.deliveries, r.sentAt = name, map[string]func(){}, map[string]arrival{}, map[string]int{}, map[string]time.Time{}
+	return r
+}
+
 type arrival struct {
 	at       time.Time
 	instance string

@@ -187,7 +187,7 @@ func TestConsumersMissNothing(t *testing.T) {
 	}
 	byName := map[string]*row{}
 	for i, r := range rows {
-		r.name, r.running, r.received, r.deliveries = fmt.Sprint(r.do, i), map[string]func(){}, map[string]arrival{}, map[string]int{}
+		newRow(r, fmt.Sprint(r.do, i))
 		byName[r.name] = r
 	}
 	deliver := func(m delivery) { byName[strings.Split(m.Group, "/")[0]].deliver(m) }

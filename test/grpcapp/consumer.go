@@ -55,6 +55,14 @@ func NewConsumer(o Options, s Subscription) (*Consumer, error) {
 	return c, nil
 }
 
+// ShutDown ends the consumer and tells the cluster, as the SDKs do.
+func (c *Consumer) ShutDown() {
+	c.stop()
+	c.running.Wait()
+	_, _ = call(context.WithoutCancel(c.ctx), c.rpc.NotifyClientTermination, &pb.NotifyClientTerminationRequest{Group: named(c.Group)})
+	c.Close()
+}
+
 func (c *Consumer) filter() *pb.FilterExpression {
 	if c.Tag == "" {
 		return &pb.FilterExpression{Type: pb.FilterType_TAG, Expression: "*"}

@@ -3,7 +3,8 @@
 // # What it is not
 //
 // It delivers nothing. An instance pops like a consumer group of its own (state.InstanceName), with the settings,
-// rights, quotas and dead-letter queue of the real one. Broadcasting 4.x consumers pull, and keep their own offsets.
+// rights, quotas and dead-letter queue of the real one, but without its retry topic.
+// Broadcasting 4.x consumers pull, and keep their own offsets.
 //
 // # Flow
 //
@@ -15,11 +16,11 @@
 // # Invariants
 //
 //  1. An instance starts no later than the first message that was stored after it joined, unless the consumer group
-//     had consumed that before it began to broadcast.
+//     had consumed that before it began to broadcast. Until it has reached a broker group, only its proxy knows when
+//     it joined.
 //  2. The consumer group's own offsets follow its slowest instance, or the end of the queue if there is none. So
 //     retention, lag, alerts and resizes need to know nothing of instances.
-//  3. Offsets from before the broadcasting, or from a reset that found no instance, stay until an instance has taken
-//     them over.
+//  3. A backlog from before the broadcasting stays until an instance has taken it over.
 //  4. An instance is removed only if it has shut down, or one leader has missed it for AbsenceMax.
 //
 // # Concurrency

@@ -7,11 +7,10 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/topicattr"
-	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// Lags returns the lag of each instance of a consumer group, sorted. The retry topic is listed only if it has some.
+// Lags returns the lag of each instance of a consumer group, sorted.
 func Lags(s *state.State, v *backlog.View, consumers clients.Consumers, group string) (all []protocol.InstanceLag) {
 	if g := s.Group(group); g == nil || !topicattr.Broadcasts(g.Attributes) {
 		return nil
@@ -19,7 +18,7 @@ func Lags(s *state.State, v *backlog.View, consumers clients.Consumers, group st
 	live := connected(consumers, group)
 	for _, id := range slices.Sorted(slices.Values(s.BroadcastInstances()[group])) {
 		name := state.InstanceName(group, id)
-		if name == floorOf(group) {
+		if name == state.BroadcastFloor(group) {
 			continue
 		}
 		for _, topic := range s.KnownTopics(name) {
@@ -27,9 +26,7 @@ func Lags(s *state.State, v *backlog.View, consumers clients.Consumers, group st
 			for t, queue := s.Topic(topic), int32(0); t != nil && queue < t.ReadQueues; queue++ {
 				one.Lag += v.QueueLag(name, t, queue).Messages
 			}
-			if one.Lag > 0 || topic != message.RetryTopic(group) {
-				all = append(all, one)
-			}
+			all = append(all, one)
 		}
 	}
 	return all

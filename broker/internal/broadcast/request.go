@@ -29,17 +29,14 @@ func Reader(r *rpc.Request, g *state.Group) (string, error) {
 	}
 }
 
-// floorOf returns the name that keeps the offsets at which a consumer group began to broadcast.
-func floorOf(group string) string { return state.InstanceName(group, "") }
-
 // Start returns where the instance that sent r starts in a queue (invariants 1 and 3). now is the wall clock.
 func Start(s *state.State, r *rpc.Request, q state.GroupQueue, k consumequeue.Key, now time.Time) (offset.Queue, error) {
 	group := q.ConsumerGroup()
 	inherited, _, ok := s.ConsumerOffset(group, q.Topic, q.Queue) // first, because it moves only once there is a floor
-	if ok && !s.Subscribed(floorOf(group), q.Topic) {
+	if ok && !s.Subscribed(state.BroadcastFloor(group), q.Topic) {
 		return inherited, nil
 	}
-	floor, _, _ := s.ConsumerOffset(floorOf(group), q.Topic, q.Queue)
+	floor, _, _ := s.ConsumerOffset(state.BroadcastFloor(group), q.Topic, q.Queue)
 	start, err := s.OffsetByTime(k, joinTime(r, now), false)
 	return max(start, floor), err
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
-	"github.com/raftmq/raftmq/remoting/message"
 )
 
 const (
@@ -56,8 +55,7 @@ func (o *Roster) Admit(reader, topic string) error {
 	if !in.shutDown.IsZero() {
 		return rpc.Refuse(rpc.ErrNoPermission, "client %s has just shut down", rpc.Truncate(id))
 	}
-	now := time.Now()
-	in.seen[topic], in.seen[message.RetryTopic(group)] = now, now
+	in.seen[topic] = time.Now()
 	return nil
 }
 

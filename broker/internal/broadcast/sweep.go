@@ -12,6 +12,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
+	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -39,7 +40,7 @@ func (o *Roster) Lead(ctx context.Context) {
 		}
 		for group, byTopic := range s.readers {
 			for topic, readers := range byTopic {
-				if t := o.State.Topic(topic); t != nil {
+				if t := o.State.Topic(topic); t != nil && (topic != message.RetryTopic(group) || len(readers) > 0) {
 					s.follow(group, t, readers)
 				}
 			}
@@ -66,7 +67,7 @@ func broadcastTopics(s *state.State) map[string]map[string][]string {
 	groups, _ := s.Groups()
 	for _, g := range groups {
 		if topicattr.Broadcasts(g.Attributes) {
-			all[g.Name] = map[string][]string{message.RetryTopic(g.Name): nil}
+			all[g.Name] = map[string][]string{}
 			for _, topic := range s.KnownTopics(g.Name) {
 				all[g.Name][topic] = nil
 			}
@@ -90,13 +91,13 @@ func (s *sweep) sortOut(group string, ids []string) {
 		for _, topic := range s.State.KnownTopics(name) {
 			s.pace.Step()
 			_, isRead := byTopic[topic]
-			isSubscribed := live[id] != nil && (live[id].Subscribes(topic) || topic == message.RetryTopic(group))
-			switch isFloor := name == floorOf(group); {
-			case isFloor && isRead:
-			case !isFloor && byTopic != nil && s.keeps(group, id, topic, isSubscribed):
+			isRead = byTopic != nil && (isRead || s.State.Subscribed(group, topic)) // it may have subscribed just now
+			switch {
+			case isRead && name == state.BroadcastFloor(group):
+			case isRead && s.keeps(group, id, topic, live[id] != nil && live[id].Subscribes(topic)):
 				byTopic[topic] = append(byTopic[topic], name)
 			default:
-				s.remove(name, topic)
+				s.add(state.AppendEndSubscription(nil, name, topic, math.MaxInt64, true))
 			}
 		}
 	}
@@ -105,31 +106,35 @@ func (s *sweep) sortOut(group string, ids []string) {
 // follow keeps invariants 2 and 3 in one topic.
 func (s *sweep) follow(group string, t *state.Topic, readers []string) {
 	var own, decided, resets []state.OffsetCommit
+	endOf := func(c state.OffsetCommit) offset.Queue {
+		return s.State.Range(consumequeue.Key{Topic: t.ID, Queue: c.Queue}).Max
+	}
+	hasBacklog := false
 	for queue := range t.Queues() {
 		at, generation, ok := s.State.ConsumerOffset(group, t.Name, queue)
 		c := state.OffsetCommit{Group: group, Topic: t.Name, Queue: queue, Offset: state.Undecided, Generation: generation}
 		if ok {
 			c.Offset = at
-			decided = append(decided, c)
+			decided, hasBacklog = append(decided, c), hasBacklog || at < endOf(c)
 		}
 		if own = append(own, c); state.ResetUntold(generation) {
 			resets = append(resets, c)
 		}
 	}
-	switch hasFloor := s.State.Subscribed(floorOf(group), t.Name); {
+	switch hasFloor := s.State.Subscribed(state.BroadcastFloor(group), t.Name); {
 	case len(resets) > 0:
 		s.passOn(resets, readers)
 		return
-	case !hasFloor && len(decided) > 0 && len(readers) == 0:
+	case !hasFloor && hasBacklog && len(readers) == 0:
 		return
 	case !hasFloor:
 		for _, c := range append(decided, state.OffsetCommit{Topic: t.Name, Queue: state.WholeTopic, Offset: state.Undecided}) {
-			c.Group, c.Generation = floorOf(group), 0
+			c.Group, c.Generation = state.BroadcastFloor(group), 0
 			s.add(state.AppendStartOffsets(nil, []state.OffsetCommit{c}))
 		}
 	}
 	for _, c := range own {
-		slowest := s.State.Range(consumequeue.Key{Topic: t.ID, Queue: c.Queue}).Max
+		slowest := endOf(c)
 		for _, name := range readers {
 			s.pace.Step()
 			if next, ok := backlog.Next(s.State, name, t.Name, c.Queue); ok {
@@ -143,21 +148,14 @@ func (s *sweep) follow(group string, t *state.Topic, readers []string) {
 	}
 }
 
-// passOn applies the resets of a consumer group's offsets in one topic to its instances, or leaves them to the next.
+// passOn applies the resets of a consumer group's offsets in one topic to its instances.
 func (s *sweep) passOn(resets []state.OffsetCommit, readers []string) {
-	if len(readers) == 0 {
-		s.remove(floorOf(resets[0].Group), resets[0].Topic)
-	}
 	for _, c := range resets {
 		for _, name := range readers {
 			s.add(state.AppendResetOffset(nil, state.OffsetCommit{Group: name, Topic: c.Topic, Queue: c.Queue, Offset: c.Offset}))
 		}
 		s.add(state.AppendResetTold(nil, c))
 	}
-}
-
-func (s *sweep) remove(name, topic string) {
-	s.add(state.AppendEndSubscription(nil, name, topic, math.MaxInt64, true))
 }
 
 func (s *sweep) add(command []byte) { s.commands = append(s.commands, command) }

@@ -164,7 +164,7 @@ func (m *Manager) move(payer rpc.Payer, messages state.MessageReader, p Popped, 
 	lost := errors.Is(err, commitlog.ErrCorrupt) && m.Self.IsAlone() // otherwise this member leaves, and the next leader has an intact copy
 	if lost {
 		m.Logger.Error("dead letter lost: the message cannot be read, and no other member has a copy",
-			"group", q.Group, "topic", q.Topic, "queueId", q.Queue, "queueOffset", int64(p.Message), "error", err)
+			"group", q.ConsumerGroup(), "topic", q.Topic, "queueId", q.Queue, "queueOffset", int64(p.Message), "error", err)
 	}
 	target := m.State.Topic(message.DLQTopic(q.ConsumerGroup()))
 	switch {

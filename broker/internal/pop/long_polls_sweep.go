@@ -2,7 +2,7 @@ package pop
 
 import (
 	"context"
-	"slices"
+	"maps"
 	"time"
 
 	"github.com/raftmq/raftmq/broker/state"
@@ -23,36 +23,24 @@ func (lp *longPolls) sweep(context.Context) time.Duration {
 	}
 	lp.mu.Lock()
 	defer lp.mu.Unlock()
+	// A request that still refers to a dropped wait queue finds out in enqueue.
+	maps.DeleteFunc(lp.waitQueues, func(name groupTopic, wq *waitQueue) bool { return gone(name.group, name.topic) && wq.isIdle() })
+	// A wait queue caches its pointers to the state of its queues, even if the consumer group is created again.
+	isCached := map[groupTopic]bool{}
+	clear(lp.byTopic)
 	for name, wq := range lp.waitQueues {
-		if gone(name.group, name.topic) && wq.isIdle() {
-			lp.removeLocked(wq)
+		for _, topic := range name.topics() {
+			lp.byTopic[topic], isCached[groupTopic{name.group, topic}] = append(lp.byTopic[topic], wq), true
 		}
 	}
 	lp.queueTable.mu.Lock()
 	defer lp.queueTable.mu.Unlock()
 	for name, q := range lp.queueTable.queues {
-		if gone(name.Group, name.Topic) && !lp.hasWaitQueueLocked(name) && q.isIdle() {
+		if gone(name.Group, name.Topic) && !isCached[groupTopic{name.Group, name.Topic}] && q.isIdle() {
 			delete(lp.queueTable.queues, name)
 		}
 	}
 	return SweepInterval
-}
-
-// hasWaitQueueLocked reports whether a wait queue reads the given queue. If so, the queue's state must be kept: a wait
-// queue caches its pointers to it, even if the consumer group is created again. lp.mu must be held.
-func (lp *longPolls) hasWaitQueueLocked(groupQueue state.GroupQueue) bool {
-	return slices.ContainsFunc(lp.byTopic[groupQueue.Topic], func(wq *waitQueue) bool { return wq.group == groupQueue.Group })
-}
-
-// removeLocked drops a wait queue. A request that still refers to it finds out in enqueue. lp.mu must be held.
-func (lp *longPolls) removeLocked(wq *waitQueue) {
-	delete(lp.waitQueues, wq.groupTopic)
-	for _, topic := range wq.topics() {
-		left := slices.DeleteFunc(lp.byTopic[topic], func(other *waitQueue) bool { return other == wq })
-		if lp.byTopic[topic] = left; len(left) == 0 {
-			delete(lp.byTopic, topic)
-		}
-	}
 }
 
 // isIdle reports whether wq has no parked requests and is not being served. If so, it also stops the lease timer.

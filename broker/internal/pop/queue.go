@@ -61,7 +61,7 @@ func (h *handler) queuesToScan(req *request) []*queue {
 	retry := h.State.Topic(message.RetryTopic(req.group.Name))
 	count, ids := int(req.topic.ReadQueues), [2]uint32{req.topic.ID}
 	// a subscribed retry topic is pulled instead
-	if retry != nil && retry.ID != req.topic.ID && h.Consumers.Subscription(req.group.Name, retry.Name).Subscription == nil {
+	if retry != nil && !req.broadcasts() && retry.ID != req.topic.ID && h.Consumers.Subscription(req.group.Name, retry.Name).Subscription == nil {
 		count, ids[1] = count+int(retry.ReadQueues), retry.ID
 	}
 	if count == 0 {

@@ -73,6 +73,7 @@ mqadmin updateTopic -c DefaultCluster -t draining -r 4 -w 2 -o true -a +reserve.
 mqadmin updateStaticTopic -c DefaultCluster -t static -qn 5
 group create billing --max-retries 0 --ordered --priority-factor 30
 group pause billing
+group create caches --message-model Broadcasting
 group create canary --route-by-filter --filter-grace 24h
 group create gateways --lite-parent chat --lite-mode exclusive
 mqadmin updateSubGroup -c DefaultCluster -g old -q 2 -r -1 -w 2

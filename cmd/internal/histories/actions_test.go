@@ -42,6 +42,7 @@ var actions = map[string]action{
 	"revoke-user":      {do: (*history).revokeUser, after: authentication},
 	"short-retention":  {do: (*history).shortRetention, after: "plain|kept|light"},
 	"resubscribe":      {do: (*history).changeSubscriptions},
+	broadcastJobs:      {do: (*history).broadcastJobs},
 	shareWork:          {do: (*history).shareWork},
 	shortDisks:         {do: (*history).shortenDisks},
 	canary:             {do: (*history).runCanary},

@@ -28,7 +28,8 @@ const (
 	// The action canary is not drawn. It ends every tenth plan, so that it runs on whatever the others have left.
 	canary      = "canary"
 	canaryEvery = 10
-	// Nor is the action share-work. It ends every fourth plan.
+	// Nor are the actions share-work and broadcast-jobs. Each ends every fourth plan.
+	broadcastJobs  = "broadcast-jobs"
 	shareWork      = "share-work"
 	shareWorkEvery = 4
 	// Nor is the action short-disks, after which consumed messages are gone. It ends every third plan that has no tier.
@@ -82,7 +83,7 @@ func draw(seed uint64, excluded []exclusion) (p plan) {
 		}
 	}
 	drawn := slices.DeleteFunc(names(actions), func(name string) bool {
-		return name == canary || name == shareWork || name == shortDisks || name == monitor
+		return slices.Contains([]string{canary, shareWork, broadcastJobs, shortDisks, monitor}, name)
 	})
 	for n := 0; n < actionsPerPlan; {
 		if name := oneOf(rng, drawn); p.has(actions[name].after) && add(name) {
@@ -99,6 +100,9 @@ func draw(seed uint64, excluded []exclusion) (p plan) {
 	}
 	if seed%shortDisksEvery == 2 && !p.has(tier) && !p.has("broadcast") { // broadcasting consumers hold log only while connected
 		add(shortDisks, oneOf(rng, []string{"crash", "crash-all", "partition"}))
+	}
+	if seed%shareWorkEvery == 1 {
+		add(broadcastJobs, oneOf(rng, names(faults)))
 	}
 	add(monitor, monitoredFaults[seed%uint64(len(monitoredFaults))])
 	return p

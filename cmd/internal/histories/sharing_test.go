@@ -40,14 +40,14 @@ func (h *history) shareWork() {
 		}
 	}
 	defer leave()
-	h.offerJobs(team, 100)
+	h.offerJobs(100, team)
 	h.complete("group describe %s", name)
 	h.repair()
 	h.Pass(30 * time.Second) // the receives that the fault has caught end
 	h.UntilEvery(time.Second, allStarted)
 
 	team.Report()
-	h.offerJobs(team, 400)
+	h.offerJobs(400, team)
 	h.Pass(jobTime)
 	instances = append(instances, h.joinTeam(team), h.joinTeam(team))
 	h.UntilEvery(time.Second, allStarted)
@@ -72,8 +72,9 @@ func (h *history) joinTeam(team *grpcapp.Team) *grpcapp.Client {
 	return in
 }
 
-// offerJobs sends jobs, each with a message group of its own.
-func (h *history) offerJobs(team *grpcapp.Team, count int) {
+// offerJobs sends jobs, each with a message group of its own, to the topic of the teams.
+func (h *history) offerJobs(count int, teams ...*grpcapp.Team) {
+	team := teams[0]
 	producer := h.Client.NewProducer(client.ProducerOptions{Group: team.Group, NoAutoCreate: true})
 	for range count {
 		job := h.newName("job")
@@ -81,6 +82,8 @@ func (h *history) offerJobs(team *grpcapp.Team, count int) {
 			_, err := producer.Send(h.Ctx, &client.Message{Topic: team.Topic, Body: []byte(job), Properties: map[string]string{message.PropertyShardingKey: job}})
 			return simcluster.Unless(err == nil, "%v", err)
 		})
-		team.Offer(job)
+		for _, team := range teams {
+			team.Offer(job)
+		}
 	}
 }

@@ -336,14 +336,14 @@ func (s *Resender) withID(ctx context.Context, topic, id string) (found []*messa
 // ErrOrderly says why a group does not get its dead letters by way of its retry topic.
 var ErrOrderly = errors.New("consumes in order, so brokers move messages that are sent to its retry topic to the dead-letter queue")
 
-// liteGroupError is ErrOrderly for a lite group, whose name it holds.
-type liteGroupError string
+// unreadError is ErrOrderly for a consumer group that does not read its retry topic.
+type unreadError struct{ group, reason string }
 
-func (e liteGroupError) Error() string {
-	return "consumer group " + string(e) + " consumes lite topics, and does not read its retry topic"
+func (e unreadError) Error() string {
+	return "consumer group " + e.group + " " + e.reason + ", and does not read its retry topic"
 }
 
-func (liteGroupError) Is(target error) bool { return target == ErrOrderly }
+func (unreadError) Is(target error) bool { return target == ErrOrderly }
 
 // Check refuses a retry topic that nobody reads, or that would give everything back, as far as the consumers say how
 // they consume.
@@ -358,7 +358,9 @@ func (s *Resender) orderly(ctx context.Context) error {
 	admin := s.Reader.Client.Admin()
 	switch g, err := admin.Group(ctx, s.Reader.Group); {
 	case g != nil && g.Attributes[topicattr.AttributeLiteParent] != "":
-		return liteGroupError(s.Reader.Group)
+		return unreadError{s.Reader.Group, "consumes lite topics"}
+	case g != nil && topicattr.Broadcasts(g.Attributes):
+		return unreadError{s.Reader.Group, "broadcasts"}
 	case g == nil && !errors.Is(err, client.ErrNoGroup) && !client.IsCode(err, protocol.NoPermission):
 		return err
 	}
