@@ -17,6 +17,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/raftlog"
 )
 
@@ -81,7 +82,7 @@ func (h *backupHandler) backup(w http.ResponseWriter, r *http.Request) {
 	logger.Info("backup begins", "from", b.Manifest.FirstIndex, "through", b.Manifest.LastIndex)
 	w.Header().Set("Content-Type", "application/x-tar")
 	out := bufio.NewWriterSize(&deadlineWriter{w, http.NewResponseController(w)}, backupBuffer)
-	if err := errors.Join(b.Write(out), out.Flush()); err != nil {
+	if err := errors.Join(b.Write(wait.PacedWriter(out)), out.Flush()); err != nil {
 		logger.Error("backup broke off", "error", err)
 		panic(http.ErrAbortHandler)
 	}

@@ -15,6 +15,10 @@ import (
 // stdio stands for standard input or output in the place of a file.
 const stdio = "-"
 
+// syncEvery bounds the bytes of a file that are not on the disk yet. Written all at once, they would delay the fsyncs of
+// a node on the same disk.
+const syncEvery = 4 << 20
+
 // target is where a backup is written to: a file that gets its name when it is whole, or standard output.
 type target struct {
 	name    string
@@ -46,7 +50,11 @@ func newTarget(name string, stdout io.Writer) (*target, error) {
 
 func (t *target) Write(b []byte) (int, error) {
 	n, err := t.out.Write(b)
+	before := t.written
 	t.written += int64(n)
+	if err == nil && t.file != nil && t.written/syncEvery > before/syncEvery {
+		err = t.file.Sync()
+	}
 	if err != nil {
 		t.err = err
 	}
