@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
-# Measures what everyday events cost live traffic. Three broker groups on three nodes carry the mixed workload at 200 messages a second.
-# A further topic gets 500 a second while an event lasts, and for at least 5 s. Its end-to-end p99 is compared with that of the same round without an event.
+# Measures what everyday events cost live traffic. Three broker groups on three nodes carry the mixed workload at 100 messages a second.
+# A further topic gets 200 a second while an event lasts, and for at least 5 s. Its end-to-end p99 is compared with that of the same round without an event.
 #
-#   scripts/measure/events.sh [ROUNDS [EVENT…]]   default: 3 rounds of scrape, console, drain, backup, rebuild and retention
+#   scripts/measure/events.sh [ROUNDS [EVENT…]]   default: 3 rounds of scrape, console, search, drain, backup, rebuild and retention
 #
 # Let nothing else run meanwhile. TMPDIR is where the data lies, 10 GB at most. PORT (25600) to PORT+99 are used. RAFTMQ names a program to measure.
-# BACKLOG (400000) is how many messages of 1 KiB each round stores, for the last four events.
+# BACKLOG (200000) is how many messages of 1 KiB each round stores, for the last five events.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
-rounds=${1:-3} events=("${@:2}") port=${PORT:-25600} backlog=${BACKLOG:-400000}
-[ ${#events[@]} -gt 0 ] || events=(scrape console drain backup rebuild retention)
+rounds=${1:-3} events=("${@:2}") port=${PORT:-25600} backlog=${BACKLOG:-200000}
+[ ${#events[@]} -gt 0 ] || events=(scrape console search drain backup rebuild retention)
 # shellcheck source=scripts/measure/members.sh
 . scripts/measure/members.sh
 trap 'kill $(jobs -p) 2>/dev/null || true; finish' EXIT
@@ -18,7 +18,7 @@ trap 'kill $(jobs -p) 2>/dev/null || true; finish' EXIT
 dev() { "$raftmq" dev "$@" --dir "$dir"; }
 pids() { dev status | awk '$1 == "RaftNode00" { print $3 }'; }
 admins() { dev status | awk '$1 == "RaftNode00" { print $9 }'; }
-megabytes() { du -sm "$dir" 2>/dev/null | cut -f 1 || true; } # a file can vanish meanwhile
+megabytes() { du -cm "$dir"/n?/*/commitlog 2>/dev/null | tail -1 | cut -f 1 || true; } # a file can vanish meanwhile
 uncache() { sync && find "$dir" -type f -size +1M -exec dd if={} iflag=nocache count=0 status=none \;; }
 
 # retain SIZE: sets retention_size on all nodes.
@@ -31,6 +31,9 @@ retain() {
 none() { sleep 10; }
 scrape() { for admin in "${admin_ports[@]}"; do curl -fsS --noproxy '*' --compressed -o /dev/null "http://$admin/metrics"; done; }
 console() { "$work/pages" open "${admin_ports[0]}" 3 10; }
+
+before_search() { uncache; }
+search() { "$raftmq" message search raftmq-bench --text "order 1017" 2>"$work/search.log"; }
 
 before_drain() { uncache; }
 drain() { bench consume --messages "$backlog" | column messages_per_second >>"$work/drain-rates"; }
@@ -51,7 +54,7 @@ rebuild() {
   until dev status | awk 'NR == FNR { if ($4 == "leader") committed[$1] = $11; next }
     $2 == "n2" && $12 + 0 >= committed[$1] { done++ } END { exit done < 3 }' "$work/status" -; do sleep 1; done
 }
-after_rebuild() { sleep 10; } # the node gets its leadership back
+after_rebuild() { sync && sleep 20; } # the node gets its leadership and its consumers back
 
 before_retention() { stored=$(megabytes); }
 retention() {
@@ -64,7 +67,7 @@ after_retention() { retain 0B; }
 measure() {
   local live shortest took
   if declare -F "before_$1" >/dev/null; then "before_$1"; fi
-  "$raftmq" bench e2e --topic live --consumer-group live --rate 500 --warmup 1s --duration 1h --no-progress -o csv >"$work/live" 2>"$work/live.log" &
+  "$raftmq" bench e2e --topic live --consumer-group live --rate 200 --warmup 1s --duration 1h --no-progress -o csv >"$work/live" 2>"$work/live.log" &
   live=$!
   sleep 1.3
   sleep 5 &
@@ -85,14 +88,14 @@ sed -i -e '/boundary_size\|retention_size/d' -e '/ store {/a boundary_size = "32
 dev up >/dev/null
 mapfile -t admin_ports < <(admins)
 say "starting the mixed workload"
-"$raftmq" bench mixed --topic mixed --consumer-group mixed --rate 200 --warmup 0s --duration 10h >"$work/mixed" 2>&1 &
+"$raftmq" bench mixed --topic mixed --consumer-group mixed --rate 100 --warmup 0s --duration 10h >"$work/mixed" 2>&1 &
 until grep -q msg/s "$work/mixed"; do kill -0 $! && sleep 1 || { cat "$work/mixed" >&2; exit 1; }; done
 
 for round in $(seq "$rounds"); do
   say "round $round"
   bench produce --messages "$backlog" --concurrency 512 --warmup 0s >/dev/null
   sync
-  sleep 5
+  sleep 25 # until indexes and checkpoints have caught up
   for event in none "${events[@]}"; do measure "$event"; done
 done
 

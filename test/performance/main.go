@@ -11,7 +11,7 @@ import (
 
 type options struct {
 	tools, raftmq, baseline, peers, docs, only string
-	rounds, mixedRounds                        int
+	rounds, mixedRounds, mixedRate             int
 	each, mixedEach, warmUp, warmUpMax, limit  time.Duration
 }
 
@@ -27,6 +27,7 @@ func main() {
 	flag.StringVar(&o.only, "only", "", "measure only the systems whose names match this `regexp`")
 	flag.IntVar(&o.rounds, "rounds", 5, "rounds of each of the first two parts of the plan")
 	flag.IntVar(&o.mixedRounds, "mixed-rounds", 3, "rounds of the mixed workload, which is the last part")
+	flag.IntVar(&o.mixedRate, "mixed-rate", 2000, "messages a second in the mixed workload; lower it if they fill the processors")
 	flag.DurationVar(&o.mixedEach, "mixed-each", time.Minute, "length of a sample of the mixed workload")
 	flag.DurationVar(&o.each, "each", 3*time.Second, "length of a sample in the first part; the second part takes two thirds of it")
 	flag.DurationVar(&o.warmUp, "warm-up", 90*time.Second, "load on RocketMQ before its first sample; a replicated one gets a third more")

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/raftmq/raftmq/bench"
@@ -18,7 +19,7 @@ func (r *runner) mixed(s *system, d time.Duration) error {
 	ended := make(chan error)
 	go func() {
 		var err error
-		run, err = r.bench(s, d, mixedSection, "-g", mixedSection) // brokers do less for the tool's own names
+		run, err = r.bench(s, d, mixedSection, "--rate", strconv.Itoa(r.mixedRate), "-g", mixedSection) // brokers do less for the tool's own names
 		ended <- err
 	}()
 	tick := time.NewTicker(2 * time.Second)

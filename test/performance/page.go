@@ -105,7 +105,7 @@ func (r *results) blocks() map[string]string {
 	generator = append(generator, figure{title: "Its p99, ms", section: generatorSection, level: slices.Max(sendsInFlight), value: p99})
 	roundTrip := figure{section: delaySection, level: 1, value: func(x sample) float64 { return x.RoundTrip }}
 	return map[string]string{
-		"setting": fmt.Sprintf("Measured on %s, with %s, %s. Samples last %.2g–%.2g s, and JVMs warm up for at least %.0f s and until their rate is steady.\n",
+		"setting": fmt.Sprintf("Measured on %s, with %s, %s. Samples last %.2g–%.2g s, and JVMs warm up for at least %.0f s.\n",
 			r.Machine, r.Version, r.Peers, r.Seconds*2/3, r.Seconds*3/2, r.WarmUpSeconds),
 		"remoting": r.table(append(threadRates(remotingSection), sendCosts...), raftmq, raftmqOneGroup, rocketMQSync, rocketMQAsync, rocketMQSingle),
 		"delay": r.table(threadRates(delaySection), raftmq, rocketMQSync, rocketMQSingle) +
