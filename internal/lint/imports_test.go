@@ -56,7 +56,7 @@ var brokerLayers = [][]string{
 	{"auth", "ingest", "registrar"},
 	{"clients", "dispatch"},
 	{"compaction", "events", "backlog"},
-	{"offsets", "retention"},
+	{"offsets", "retention", "broadcast", "search"},
 	{"lease"},
 	{"lightqueue"},
 }
@@ -111,7 +111,7 @@ var homes = []struct {
 	{"github.com/vishvananda/netlink", []string{"cmd/internal/node/floating/netif"}},
 	{"github.com/mdlayher/arp", []string{"cmd/internal/node/floating/netif"}},
 	{"net", []string{"remoting", "raftlog", "console", "client", "cmd", "internal/netsim", "internal/machine", "broker", "namesrv", "proxy", "bench", "test", "internal/objectstore/s3store",
-		"internal/resolve", "internal/hostport"}}, // which only parses
+		"internal/resolve", "internal/hostport", "internal/keyring"}}, // the last two open no connection
 	{"google.golang.org/grpc", []string{"proxy", "bench", "test/grpcapp", "test/simcluster/simproxy"}},
 	{"github.com/apache/rocketmq-clients", []string{"proxy", "bench", "test/grpcapp", "test/simcluster/simproxy"}}, // it registers its file names, so no second copy may be linked
 	{"os/exec", []string{"cmd", "test/mutants", "test/cluster", "test/stages", "test/s3", "test/performance", "test/manual"}},

@@ -14,6 +14,7 @@ var uncharged = map[string]string{
 	"ingest": "implements the Writer",
 
 	"archive":                 "leader task",
+	"broadcast.propose":       "leader task",
 	"catalogserver":           "leader task",
 	"compaction":              "leader task",
 	"events":                  "leader task",

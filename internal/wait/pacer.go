@@ -22,10 +22,9 @@ type Pacer struct {
 
 // Step is called for each item, and sleeps if the slice is over. The caller must hold no lock that a message needs.
 func (p *Pacer) Step() {
-	if p.steps%paceSteps == 0 {
+	if p.steps++; p.steps == 1 || p.steps%paceSteps == 0 {
 		p.Pause()
 	}
-	p.steps++
 }
 
 // Pause is Step for items that take longer than a look at the clock.

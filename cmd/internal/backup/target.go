@@ -15,8 +15,8 @@ import (
 // stdio stands for standard input or output in the place of a file.
 const stdio = "-"
 
-// syncEvery bounds the bytes of a file that are not on the disk yet. Written all at once, they would delay the fsyncs of
-// a node on the same disk.
+// syncEvery bounds the bytes of a file that are not on the disk yet. Written all at once, they would delay the fsyncs
+// of a node on the same disk.
 const syncEvery = 4 << 20
 
 // target is where a backup is written to: a file that gets its name when it is whole, or standard output.

@@ -21,7 +21,7 @@ func TestOneBrokerGroupAlone(t *testing.T) {
 	var tried []string
 	for _, line := range []string{"topic create T --queues 4", "topic produce T -m x", "group reset G --to first --topic T",
 		"topic update T --perm r", "topic trim T --to last --yes", "topic consume T --timeout 1s",
-		"dlq list G", "dlq export G", "dlq resend G --to topic", "dlq resend G",
+		"dlq list G", "dlq export G", "dlq resend G --to topic", "dlq resend G", "message search T",
 		"light list T", "light describe T/a", "light consume T/a --timeout 1s", "light delete T/a --yes"} {
 		tried = append(tried, strings.Join(strings.Fields(line)[:2], " "))
 		for _, broker := range []string{"b0", "b1", "", "b9"} {
