@@ -277,8 +277,8 @@ func (f *filler) fill() {
 
 // attribute returns a value that an attribute accepts, other than its default, in the spelling that apply sends.
 func (f *filler) attribute(a *topicattr.Attribute) string {
-	values := append([]string{"true", "off", "5", "60", "45s", "1h30m0s", "first", "2025-01-31T06:00:00Z", "Exclusive", "SimpleCQ", "COMPACTION"},
-		topicattr.Types...)
+	values := append([]string{"true", "off", "5", "60", "45s", "1h30m0s", "first", "2025-01-31T06:00:00Z", "Exclusive", "SimpleCQ", "COMPACTION",
+		topicattr.Broadcasting}, topicattr.Types...)
 	if a.Name == topicattr.AttributeLiteWildcard { // which takes any text for true
 		return "true"
 	}
