@@ -14,13 +14,13 @@ import (
 	"github.com/raftmq/raftmq/internal/wait"
 )
 
-// portsWait is how long a process that has just ended may hold its ports: its threads end one after another, and on a
-// busy machine the first may be gone long before the last.
-const portsWait = 2 * time.Second
+// exitWait is how long a process that something else has killed may hold its ports and locks. It is not recognised
+// meanwhile, because it has lost its command line.
+const exitWait = 2 * time.Second
 
 // awaitPorts waits until the ports of id are free. If one stays in use, the error names it.
 func awaitPorts(id string, addresses []string, configFile string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), portsWait)
+	ctx, cancel := context.WithTimeout(context.Background(), exitWait)
 	defer cancel()
 	var err error
 	_ = wait.Until(ctx, func() bool { // err says it better

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/osproc"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/internal/vfs"
+	"github.com/raftmq/raftmq/internal/wait"
 )
 
 // Down stops the brokers, then the NameServer. What does not end gracefully is killed.
@@ -29,6 +30,9 @@ func (d *Directory) Down(ctx context.Context) error {
 	if err := d.stopAll(ctx, []string{Namesrv}); err != nil {
 		return err
 	}
+	ctx, cancel := context.WithTimeout(ctx, exitWait)
+	defer cancel()
+	_ = wait.Until(ctx, func() bool { return d.unused() == nil }) // unused names the cause
 	return d.unused()
 }
 

@@ -12,17 +12,18 @@ import (
 	"syscall"
 )
 
-// Alive reports whether a process exists and is not a zombie.
+// Alive reports whether a process has a thread left. Linux shows it as a zombie once its main thread has ended, but it
+// holds its locks and ports until the last one has.
 func Alive(pid int) bool {
 	if err := syscall.Kill(pid, 0); err != nil && !errors.Is(err, syscall.EPERM) { // EPERM: it is another user's
 		return false
 	}
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
 		return os.IsNotExist(err) && !hasProc() // no /proc on this system: the signal has to do
 	}
-	_, state, _ := strings.Cut(string(b), ") ")
-	return !strings.HasPrefix(state, "Z") && !strings.HasPrefix(state, "X")
+	has := func(line string) bool { return strings.Contains(string(b), "\n"+line) }
+	return !has("State:\tX") && !(has("State:\tZ") && has("Threads:\t1\n"))
 }
 
 // HasPIDFile reports whether a process was started in dir with the given pid file. Links and renames give a directory
