@@ -31,7 +31,7 @@ func (osFS) Open(name string) (File, error)          { return openOS(name, os.O_
 func (osFS) OpenReadWrite(name string) (File, error) { return openOS(name, os.O_RDWR) }
 func (osFS) Rename(oldName, newName string) error    { return rename(oldName, newName) }
 func (osFS) Remove(name string) error                { return os.Remove(name) }
-func (osFS) RemoveAll(name string) error             { return os.RemoveAll(name) }
+func (osFS) RemoveAll(name string) error             { return removeAll(name) }
 func (osFS) Link(oldName, newName string) error      { return os.Link(oldName, newName) }
 func (osFS) MkdirAll(dir string) error               { return os.MkdirAll(dir, dirMode) }
 func (osFS) Stat(name string) (fs.FileInfo, error)   { return stat(name) }

@@ -9,12 +9,13 @@ func startSync(fd int, off, size int64) {
 	_ = unix.SyncFileRange(fd, off, size, unix.SYNC_FILE_RANGE_WRITE)
 }
 
-// alone asks for a lease on the file, which the kernel refuses when another descriptor is open.
 func alone(fd int) bool {
 	var st unix.Stat_t
-	if err := unix.Fstat(fd, &st); err != nil || st.Nlink != 1 {
-		return false
-	}
+	return unix.Fstat(fd, &st) == nil && st.Nlink == 1 && isOnlyDescriptor(fd)
+}
+
+// isOnlyDescriptor asks for a lease on the file, which the kernel refuses when another descriptor is open.
+func isOnlyDescriptor(fd int) bool {
 	if _, err := unix.FcntlInt(uintptr(fd), unix.F_SETLEASE, unix.F_WRLCK); err != nil {
 		return false
 	}

@@ -2,13 +2,18 @@
 
 package vfs
 
-import "errors"
+import (
+	"errors"
+	"os"
+)
 
 // Only Linux has these calls. They save time or space, and every caller has a way without them.
 
 func startSync(int, int64, int64) {}
 
 func alone(int) bool { return false }
+
+func removeAll(name string) error { return os.RemoveAll(name) }
 
 func syncAll(int) error { return errors.ErrUnsupported }
 
