@@ -18,7 +18,7 @@ test changed stress checks ci campaign:
 generate:
 	scripts/generate.sh
 
-# Archives, .deb, .rpm, image, chart and checksums in dist/, see deploy/README.md.
+# Archives, .deb, .rpm, image, chart and checksums in dist/, see docs/releasing.md.
 # VERSION=0.9.1 gives them another version than that of the source, ARCH=amd64 leaves the other architecture out.
 # DESKTOP= leaves out the archives for macOS and Windows.
 # ROCKETMQ_IMAGE= leaves out the image for RocketMQ's compose files. It is made if debian-archive-keyring is installed.
