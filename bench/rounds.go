@@ -12,6 +12,9 @@ const (
 	steadyFactor  = 1.1
 	// roundsMin is how many rounds it takes to judge their spread.
 	roundsMin = 3
+	// From roundsDecisive on, a clear gap between two ranges is a difference, however wide they are. Of two equal
+	// systems, one wins with all five rounds in only 2 of 252 comparisons.
+	roundsDecisive = 5
 )
 
 // WarmUp takes samples of a system's rate until they are steady, or limit has passed. It takes at least one. A rate of

@@ -59,6 +59,8 @@ func TestVerdicts(t *testing.T) {
 		{rateUnit, []float64{70, 100, 105}, []float64{110, 120, 130}, "no difference"},
 		{rateUnit, []float64{0, 100, 105}, []float64{110, 110, 110}, "no difference"},
 		{rateUnit, []float64{10, 29, 59}, []float64{169, 188, 195}, "the rounds vary too much to tell"},
+		{rateUnit, []float64{0, 30, 33, 43, 47}, []float64{152, 164, 171, 177, 212}, "B is better: 5.2 times the rate"},
+		{rateUnit, []float64{92, 156, 240, 254, 262}, []float64{86, 86, 92, 92, 102}, "the rounds vary too much to tell"},
 		{rateUnit, []float64{0, 0, 20}, []float64{900, 900, 900}, "B is better"},
 		{rateUnit, []float64{100, 100, 100}, []float64{104, 104, 104}, "no difference"},
 		{rateUnit, []float64{0, 0, 0}, []float64{0, 0, 0}, "no difference"},

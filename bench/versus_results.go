@@ -88,12 +88,14 @@ func (r Result) judge() (better, verdict string) {
 	if high.Median < low.Median {
 		high, low, higher, lower = low, high, lower, higher
 	}
+	rounds, apart := min(high.Rounds, low.Rounds), high.Min > clearGap*low.Max
+	differs := high.exceeds(low) || (apart && rounds >= roundsDecisive)
 	switch {
-	case min(high.Rounds, low.Rounds) < roundsMin:
+	case rounds < roundsMin:
 		return "", "too few rounds to tell"
-	case !high.exceeds(low) && high.Min > clearGap*low.Max:
+	case !differs && (apart || high.Median > 2*low.Median):
 		return "", "the rounds vary too much to tell"
-	case !high.exceeds(low):
+	case !differs:
 		return "", "no difference"
 	case low.Median == 0:
 		return higher, higher + " is better"
