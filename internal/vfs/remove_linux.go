@@ -1,8 +1,8 @@
 package vfs
 
 import (
+	"context"
 	"os"
-	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -11,62 +11,62 @@ import (
 const (
 	// freeStepBytes is how much of a removed file is freed at once.
 	freeStepBytes = 1 << 20
-	// A process spends freeBudget of each freePeriod on such steps, and then frees files in one piece. So the steps
-	// cannot keep a disk full.
-	freeBudget = 3 * time.Second
-	freePeriod = 15 * time.Second
+	// freeStepsTime is how long after the removal the rest of a file is freed in one piece.
+	freeStepsTime = 3 * time.Second
 )
 
-// removeAll is os.RemoveAll, but frees a large file in steps. A file system that discards blocks as it frees them would
-// otherwise hold every fsync on the device until it has discarded the whole file.
+// freeTurn is held while a file is freed in steps, so that an fsync waits for only one step of this process.
+var freeTurn = make(chan struct{}, 1)
+
+// removeAll is os.RemoveAll, but frees a large file in steps unless the disk needs the space. A file system that
+// discards blocks as it frees them would otherwise hold every fsync on the device until it has discarded the whole file.
+// The steps run in the background, because callers hold locks that Raft needs. If the process ends first, the kernel
+// frees the rest.
 func removeAll(name string) error {
-	if info, err := os.Lstat(name); err != nil || !info.Mode().IsRegular() || info.Size() <= freeStepBytes {
+	if !canBeFreedSlowly(name) {
 		return os.RemoveAll(name)
 	}
 	fd, err := unix.Open(name, unix.O_RDWR|unix.O_CLOEXEC|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
 	if err != nil {
 		return os.RemoveAll(name)
 	}
-	defer unix.Close(fd) // frees the rest
 	if err := os.RemoveAll(name); err != nil {
+		unix.Close(fd)
 		return err
 	}
-	freeing.shrink(fd)
+	go func() {
+		defer unix.Close(fd) // frees the rest
+		ctx, cancel := context.WithTimeout(context.Background(), freeStepsTime)
+		defer cancel()
+		shrink(ctx, fd)
+	}()
 	return nil
 }
 
-// freer frees removed files in steps, and keeps the budget.
-type freer struct {
-	mu    sync.Mutex
-	since time.Time // the start of the period
-	spent time.Duration
+// canBeFreedSlowly reports whether name is a large file, and a tenth of its disk would stay free beside a second one.
+func canBeFreedSlowly(name string) bool {
+	info, err := os.Lstat(name)
+	if err != nil || !info.Mode().IsRegular() || info.Size() <= freeStepBytes {
+		return false
+	}
+	total, available, err := OS().Usage(name)
+	return err == nil && available-info.Size() > total/10
 }
 
-var freeing freer
-
-// shrink truncates a file that has no name and is open nowhere else, as far as the budget allows.
-func (f *freer) shrink(fd int) {
+// shrink truncates a file in steps until ctx ends, if it has no name and is open nowhere else.
+func shrink(ctx context.Context, fd int) {
 	var st unix.Stat_t
 	if err := unix.Fstat(fd, &st); err != nil || st.Nlink != 0 || !isOnlyDescriptor(fd) {
 		return
 	}
-	var took time.Duration
-	for size := st.Size - freeStepBytes; size > 0 && f.spend(took); size -= freeStepBytes {
-		began := time.Now()
+	select {
+	case freeTurn <- struct{}{}:
+		defer func() { <-freeTurn }()
+	case <-ctx.Done():
+	}
+	for size := st.Size - freeStepBytes; size > 0 && ctx.Err() == nil; size -= freeStepBytes {
 		if unix.Ftruncate(fd, size) != nil {
 			return
 		}
-		took = time.Since(began)
 	}
-}
-
-// spend charges the duration of a step, and reports whether the budget allows another.
-func (f *freer) spend(took time.Duration) bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if time.Since(f.since) >= freePeriod {
-		f.since, f.spent = time.Now(), 0
-	}
-	f.spent += took
-	return f.spent < freeBudget
 }

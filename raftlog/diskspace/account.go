@@ -12,6 +12,9 @@ import (
 // freeingTime is how long a file system may take to show deleted segments as free space.
 const freeingTime = 15 * time.Second
 
+// freeingTimeMin is how much of that a deletion gets at least, if the space of an earlier one is still missing.
+const freeingTimeMin = 5 * time.Second
+
 // Accounts has one account for each file system on which a process keeps logs. The zero value is ready for use.
 type Accounts struct {
 	mu       sync.Mutex
@@ -42,9 +45,10 @@ type account struct {
 
 	// capacity is the space that the logs hold or could take. Neither appending nor deleting changes it, so a drop after
 	// a deletion is space that the file system has yet to release.
-	capacity   int64
-	unreleased int64
-	releasedBy time.Time
+	capacity    int64
+	unreleased  int64
+	releasedBy  time.Time
+	deletedLate int64 // within freeingTimeMin of releasedBy
 }
 
 // Join adds a log to the account of a device. describe must not wait for the disk.
@@ -130,7 +134,7 @@ func (a *account) noteDeletions(shares []*Share, logs []Log, free int64) int64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if now := time.Now(); a.unreleased == 0 || now.After(a.releasedBy) {
-		a.unreleased, a.releasedBy = 0, now.Add(freeingTime)
+		a.unreleased, a.deletedLate, a.releasedBy = min(a.unreleased, a.deletedLate), 0, now.Add(freeingTime)
 	}
 	capacity, deleted := free, int64(0)
 	for i, l := range logs {
@@ -139,6 +143,9 @@ func (a *account) noteDeletions(shares []*Share, logs []Log, free int64) int64 {
 		shares[i].oldest = max(l.Oldest, shares[i].oldest)
 	}
 	a.unreleased = max(a.unreleased+min(deleted, a.capacity-capacity), 0)
+	if time.Until(a.releasedBy) < freeingTimeMin {
+		a.deletedLate += deleted
+	}
 	a.capacity = capacity
 	return a.unreleased
 }

@@ -91,6 +91,10 @@ func TestRemovedLogCountsUntilItIsFree(t *testing.T) {
 			{"partly released", func() { free += 20 }, 35},
 			{"the rest is never released", func() { time.Sleep(freeingTime + 1) }, 25},
 			{"other files grow", func() { free -= 20 }, 5},
+			{"more deleted", func() { other.Oldest, other.First = 31, 31 }, 6},
+			{"and more, late", func() { time.Sleep(freeingTime - 1); other.Oldest, other.First = 51, 51 }, 26},
+			{"only the first is overdue", func() { time.Sleep(2) }, 25},
+			{"both are", func() { time.Sleep(freeingTime + 1) }, 5},
 		} {
 			step.do()
 			if r, _ := share.Measure(func() (int64, error) { return free, nil }); Outlook(r) != step.want {
