@@ -75,7 +75,7 @@ var features = []feature{
 		return offsets.Deps{
 			Replicated: m.Replicated, Config: m.config, Consumers: m.clients.Consumers, InitialOffsets: m.initialOffsets, Committer: m.committer,
 			FanOuts: m.fanOuts, Backlog: m.backlog, Workers: m.workers, Auth: m.auth,
-			Forward: m.forwarder.ToLeader, HasLease: m.self.HasLease,
+			Forward: m.forwarder.ToLeader, HasLease: m.self.HasLease, Owners: m.queueOwners,
 		}
 	}),
 	newFeature(auth.Feature, func(m *member) auth.Deps {
@@ -100,7 +100,7 @@ var features = []feature{
 			Topics: m.topics, Scheduled: m.scheduled, Backlog: m.backlog, Committer: m.committer, LongPollCount: m.longPolls.Count,
 			Host: m.host, ViaAlias: m.viaAlias, HasAliases: m.registrar.HasAliases, FanOuts: m.fanOuts, TransferLeadership: m.transferLeadership,
 			DiskUsage: m.diskUsage, Events: m.events, Metrics: m.metrics, Catalog: m.catalog, GroupClock: m.groupClock, Advertise: m.advertise,
-			Searcher: m.searcher,
+			Searcher: m.searcher, Owners: m.queueOwners,
 			FindCopies: func(ctx context.Context, q msgtrace.Query, v msgtrace.Viewer) msgtrace.Copies {
 				return m.inspector().FindCopies(ctx, q, v)
 			},

@@ -57,7 +57,7 @@ func (a *attached) commitOnewayTo(address string, at int64) {
 	a.g.pass(time.Second)
 }
 
-func (g *testGroup) instances(member int) (all protocol.GroupInstances) {
+func (g *testGroup) instances(member int) (all protocol.GroupInstancesResponse) {
 	g.t.Helper()
 	resp := g.administer(member, protocol.CodeGetGroupInstances, fields("consumerGroup", "g"))
 	if err := all.Decode(resp.Body); err != nil {

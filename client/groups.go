@@ -76,22 +76,40 @@ func (a *Admin) Consumers(ctx context.Context, group string) (*protocol.Consumer
 
 // Instances says where the instances of a consumer group are not treated alike. Brokers before release 0.8 add nothing.
 func (a *Admin) Instances(ctx context.Context, group string) (all protocol.GroupInstances, err error) {
-	err = a.onLeaders(ctx, "", func(addr string) error {
-		resp, err := a.client.Invoke(ctx, addr, protocol.CodeGetGroupInstances, &protocol.ConsumerGroupHeader{ConsumerGroup: group}, nil)
-		if IsCode(err, protocol.RequestCodeNotSupported) {
-			return nil
+	err = a.eachInstances(ctx, group, func(part protocol.GroupInstancesResponse) { all.Add(part.GroupInstances) })
+	return all, err
+}
+
+// QueueOwners returns the id of the client that consumes each queue, as far as the brokers have seen one. It asks no
+// consumer. complete is false if a broker cannot tell: RocketMQ, or raftmq before release 0.10.
+func (a *Admin) QueueOwners(ctx context.Context, group string) (owners map[Queue]string, complete bool, err error) {
+	owners, complete = map[Queue]string{}, true
+	err = a.eachInstances(ctx, group, func(part protocol.GroupInstancesResponse) {
+		complete = complete && part.Owners != nil
+		for _, o := range part.Owners {
+			owners[queueOf(o.Queue)] = o.Client
 		}
-		var part protocol.GroupInstances
+	})
+	return owners, complete && err == nil, err
+}
+
+// eachInstances visits the answer of each leader. It is empty if the leader does not know the request.
+func (a *Admin) eachInstances(ctx context.Context, group string, visit func(protocol.GroupInstancesResponse)) error {
+	err := a.onLeaders(ctx, "", func(addr string) error {
+		resp, err := a.client.Invoke(ctx, addr, protocol.CodeGetGroupInstances, &protocol.ConsumerGroupHeader{ConsumerGroup: group}, nil)
+		var part protocol.GroupInstancesResponse
 		if err == nil {
 			err = part.Decode(resp.Body)
 		}
-		all.Add(part)
+		if visit(part); IsCode(err, protocol.RequestCodeNotSupported) {
+			return nil
+		}
 		return err
 	})
 	if err != nil {
-		return all, fmt.Errorf("instances of consumer group %s: %w", group, err)
+		return fmt.Errorf("instances of consumer group %s: %w", group, err)
 	}
-	return all, nil
+	return nil
 }
 
 // joinConsumers returns a with what only b has. A client is connected to every broker that it uses.

@@ -40,6 +40,7 @@ type Deps struct {
 	Forward             func(*rpc.Request) bool // forwards a request to the leader; false if no leader is known
 	Auth                *auth.Authorizer
 	Consumers           clients.Consumers
+	Owners              *clients.QueueOwners
 	Clients             *clients.Registry
 	Topics              *topics.Creator
 	Scheduled           ingest.Pending

@@ -30,6 +30,7 @@ import (
 type consumerStats struct {
 	state      *state.State
 	clients    *clients.Registry
+	owners     *clients.QueueOwners
 	backlog    *backlog.View
 	traffic    *stats.Traffic
 	auth       *auth.Authorizer
@@ -37,7 +38,7 @@ type consumerStats struct {
 }
 
 func newConsumerStats(d *Deps) *consumerStats {
-	return &consumerStats{state: d.State, clients: d.Clients, backlog: d.Backlog, traffic: &d.Metrics.Traffic, auth: d.Auth, brokerName: d.Config.Name}
+	return &consumerStats{state: d.State, clients: d.Clients, owners: d.Owners, backlog: d.Backlog, traffic: &d.Metrics.Traffic, auth: d.Auth, brokerName: d.Config.Name}
 }
 
 func (a *consumerStats) Rules() []rpc.Rule {
@@ -79,7 +80,32 @@ func (a *consumerStats) instances(r *rpc.Request) error {
 	}
 	all := a.clients.Consumers.Describe(a.state, a.brokerName, h.ConsumerGroup)
 	all.Lags = broadcast.Lags(a.state, a.backlog, a.clients.Consumers, h.ConsumerGroup)
-	return r.SucceedWith(all)
+	return r.SucceedWith(protocol.GroupInstancesResponse{GroupInstances: all, Owners: a.queueOwners(h.ConsumerGroup)})
+}
+
+// queueOwners lists the connected owners of the queues that a consumer group subscribes to or has offsets in.
+func (a *consumerStats) queueOwners(group string) []protocol.QueueOwner {
+	view, _ := a.clients.Consumers.Group(group)
+	connected := map[string]bool{}
+	for _, c := range view.Clients {
+		connected[c.ClientID] = true
+	}
+	topics := slices.Concat(a.backlog.Topics(group), slices.Collect(maps.Keys(view.Subscriptions)))
+	slices.Sort(topics)
+	var owners []protocol.QueueOwner
+	for _, name := range slices.Compact(topics) {
+		t := a.state.Topic(name)
+		if t == nil {
+			continue
+		}
+		for id := range t.ReadQueues {
+			if client := a.owners.LastOwner(group, consumequeue.Key{Topic: t.ID, Queue: id}); connected[client] {
+				queue := protocol.MessageQueue{Topic: name, BrokerName: a.brokerName, QueueID: id}
+				owners = append(owners, protocol.QueueOwner{Queue: queue, Client: client})
+			}
+		}
+	}
+	return owners
 }
 
 func (a *consumerStats) producers(r *rpc.Request) error {

@@ -14,6 +14,7 @@ type Deps struct {
 	rpc.Replicated
 	Config         *settings.Config // the configuration at start-up; reloads do not change it
 	Consumers      clients.Consumers
+	Owners         *clients.QueueOwners
 	InitialOffsets *Initial
 	Committer      *Committer
 	FanOuts        *registrar.FanOuts

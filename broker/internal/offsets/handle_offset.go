@@ -9,6 +9,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -29,10 +30,11 @@ type offsetHandler struct {
 	gate      *rpc.Gate
 	initial   *Initial
 	consumers clients.Consumers
+	owners    *clients.QueueOwners
 }
 
 func newOffsetHandler(d *Deps) *offsetHandler {
-	return &offsetHandler{state: d.State, committer: d.Committer, gate: d.Gate, initial: d.InitialOffsets, consumers: d.Consumers}
+	return &offsetHandler{state: d.State, committer: d.Committer, gate: d.Gate, initial: d.InitialOffsets, consumers: d.Consumers, owners: d.Owners}
 }
 
 func (h *offsetHandler) Rules() []rpc.Rule {
@@ -101,6 +103,7 @@ func (h *offsetHandler) update(r *rpc.Request) error {
 	if q.CommitOffset < 0 {
 		return rpc.Refuse(rpc.ErrBadParameter, "Offset %d is negative", q.CommitOffset)
 	}
+	h.owners.RecordCommit(g.Name, consumequeue.Key{Topic: t.ID, Queue: q.QueueID}, r.Client)
 	c := state.OffsetCommit{Group: g.Name, Topic: t.Name, Queue: q.QueueID, Offset: offset.Queue(q.CommitOffset)}
 	if r.IsOneway() {
 		h.committer.Add(c, r)

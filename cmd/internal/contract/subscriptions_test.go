@@ -355,3 +355,16 @@ func TestUnchangedHeartbeatsWriteNothing(t *testing.T) {
 		}
 	})
 }
+
+// This consumer answers no question about itself.
+func TestLagNamesTheClientWithoutAskingIt(t *testing.T) {
+	simulate(t, simcluster.Separate(1, 1), func(c cluster) {
+		c.must("topic create orders --queues 1")
+		c.must("group create billing")
+		reader := c.newConsumer("billing", "orders", "*").join(c.Groups...)
+		reader.ask(c.Groups[0], protocol.CodeUpdateConsumerOffset, "commitOffset", 0)
+		if out := c.must("group lag billing --topic orders"); strings.Count(out, fmt.Sprintf("%p", reader)) != 1 {
+			t.Errorf("want the client in one row:\n%s", out)
+		}
+	})
+}

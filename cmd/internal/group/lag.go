@@ -141,14 +141,26 @@ func (c *cluster) lagWithClients(ctx context.Context, group, topic string) ([]qu
 	if err != nil || consumers == nil {
 		return queues, err
 	}
-	for id, r := range c.running(ctx, group, consumers.ConnectionSet) {
-		for _, held := range r.Queues {
-			if i := slices.IndexFunc(queues, func(q queueLag) bool { return q.queue() == held }); i >= 0 {
-				queues[i].Client = id
-			}
-		}
+	owners := c.owners(ctx, group, topic, consumers.ConnectionSet)
+	for i := range queues {
+		queues[i].Client = owners[queues[i].queue()]
 	}
 	return queues, nil
+}
+
+// owners returns the client that consumes each queue. It asks the consumers only if the brokers cannot tell, because a
+// Java client with one CPU can stall while it answers. Brokers do not track the owners of light queues.
+func (c *cluster) owners(ctx context.Context, group, topic string, consumers []protocol.Connection) map[client.Queue]string {
+	owners, complete, _ := c.admin.QueueOwners(ctx, group) // after an error it is not complete
+	if complete && !lightadmin.IsName(topic) {
+		return owners
+	}
+	for id, r := range c.running(ctx, group, consumers) {
+		for _, queue := range r.Queues {
+			owners[queue] = id
+		}
+	}
+	return owners
 }
 
 // summary is one row of raftmq group list.
