@@ -6,7 +6,7 @@
 #
 #   floating   floating addresses (10.0.0.20 to 22), clients with default settings
 #   haproxy    HAProxy as "raftmq generate haproxy" configures it, clients with default settings
-#   neither    clients with the recommended settings of docs/clients.md
+#   neither    clients with the recommended settings of docs/clients.md; gRPC clients use a proxy on their machine
 #
 # One cluster and one process per client serve all trials. The machines take turns, because one that has just returned has no clients yet. Each leads one broker group:
 #
@@ -69,7 +69,7 @@ start_cluster() {
   case $setup in
   floating) flags=(--floating 10.0.0.20,10.0.0.21,10.0.0.22) endpoints="10.0.0.20:8081;10.0.0.21:8081;10.0.0.22:8081" ;;
   haproxy) flags=(--balancer 10.0.0.5) endpoints=10.0.0.5:8081 ;;
-  neither) endpoints=${namesrv//9876/8081} ;;
+  neither) endpoints=127.0.0.1:8081 ;;
   *) echo "unknown set-up $setup" >&2; exit 2 ;;
   esac
   "$raftmq" config init "$file" --hosts 10.0.0.10,10.0.0.11,10.0.0.12 "${flags[@]}" >/dev/null
@@ -96,7 +96,9 @@ start_cluster() {
   eventually "shop has rights" "$raftmq" acl allow shop pub,sub 'Topic:*' 'Group:*' -c "$file"
   eventually "authentication is on" "$raftmq" acl on --access-key admin --secret-key-file "$dir/password" -c "$file"
   ROCKETMQ_SECRET_KEY=$(cat "$dir/password")
+  [ "$setup" != neither ] || "$raftmq" proxy -n "$namesrv" >"$journals/proxy.log" 2>&1 &
   export ROCKETMQ_ACCESS_KEY=shop ROCKETMQ_SECRET_KEY
+  export ROCKETMQ_{PRODUCER,CONSUMER}_ACCESS_KEY=shop ROCKETMQ_{PRODUCER,CONSUMER}_SECRET_KEY="$ROCKETMQ_SECRET_KEY" # for Spring
 }
 
 start_clients() {
@@ -113,6 +115,7 @@ start_clients() {
     case $client in
     java-*) options=(epoch="$epoch" kinds="$kinds" topic="$setup-${client//[^a-z0-9]/-}-KIND" journal="$journals/$setup-$client-KIND.jsonl") ;;
     go) options=(epoch="$epoch") ;;
+    cpp) options=(queues="$queues" groups=3) ;;
     *) options=() ;;
     esac
     case $setup-$client in

@@ -3,6 +3,7 @@
 They keep a journal, which test/compat/cmd/pair judges. Arguments: namesrv=ADDRESS topic=NAME journal=FILE
 duration=SECONDS drain=SECONDS rate=PER_SECOND lanes=N queues=OF_THE_TOPIC. It ends early, with its journal complete, when
 it is asked to terminate. The client's C functions, which Python calls, tell no broker and no queue of a stored message.
+So with groups=N, for more than one broker group, a message's id stands for its broker.
 """
 import json
 import os
@@ -14,7 +15,7 @@ import time
 from rocketmq.client import Message, Producer, PushConsumer
 from rocketmq.ffi import dll
 
-options = dict(journal="pair.jsonl", duration="60", drain="90", rate="50", lanes="16", queues="8")
+options = dict(journal="pair.jsonl", duration="60", drain="90", rate="50", lanes="16", queues="8", groups="1")
 options.update(argument.split("=", 1) for argument in sys.argv[1:])
 topic, rate, lanes = options["topic"], int(options["rate"]), int(options["lanes"])
 name = "pair_cpp_%x_%d" % (time.time_ns(), os.getpid())
@@ -45,7 +46,14 @@ class Ledger:
         if body == "probe":
             self.probed.add(queue)
         else:
-            self.add("delivered", id=body, queue=queue, offset=dll.GetMessageQueueOffset(message._handle))
+            broker = "" if options["groups"] == "1" else message.id
+            self.add("delivered", id=body, broker=broker, queue=queue, offset=dll.GetMessageQueueOffset(message._handle))
+
+
+def connect(client):
+    client.set_namesrv_addr(options["namesrv"])
+    if "ROCKETMQ_ACCESS_KEY" in os.environ:
+        client.set_session_credentials(os.environ["ROCKETMQ_ACCESS_KEY"], os.environ["ROCKETMQ_SECRET_KEY"], "ALIYUN")
 
 
 def send(producer, body):
@@ -75,11 +83,11 @@ def lane(producer, number, begin, end, ledger):
 def main():
     ledger = Ledger(options["journal"])
     consumer = PushConsumer(name + "_c")
-    consumer.set_namesrv_addr(options["namesrv"])
+    connect(consumer)
     consumer.subscribe(topic, ledger.delivered)
     consumer.start()
     producer = Producer(name + "_p")
-    producer.set_namesrv_addr(options["namesrv"])
+    connect(producer)
     if "producer.sendMsgTimeout" in options:
         dll.SetProducerSendMsgTimeout(producer._handle, int(options["producer.sendMsgTimeout"]))
     producer.start()
