@@ -198,6 +198,7 @@ func (h *history) restoreBucket(startFirst bool) {
 // promote loses all machines, and follows docs/standby.md on new ones.
 func (h *history) promote() {
 	h.loseAllMachines()
+	h.config.Bootstrap = false
 	h.boot()
 	h.must("cluster promote")
 }
