@@ -9,7 +9,7 @@ import (
 
 func TestTheLeaderKnowsWhoConsumesAQueue(t *testing.T) {
 	threeKnown(t, func(t *testing.T, g *testGroup, leader int) {
-		first, second := attach(g, "first"), attach(g, "second")
+		first, second := attachFrom(g, "10.1.0.1", "first"), attachFrom(g, "10.1.0.2", "second")
 		beat := func() {
 			first.ask(leader, protocol.CodeHeartBeat, nil, consumerHeartbeat("first", "g", "T"))
 			second.ask(leader, protocol.CodeHeartBeat, nil, consumerHeartbeat("second", "g", "T"))

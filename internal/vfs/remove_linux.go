@@ -19,7 +19,7 @@ const (
 var freeTurn = make(chan struct{}, 1)
 
 // removeAll is os.RemoveAll, but frees a large file in steps unless the disk needs the space. A file system that
-// discards blocks as it frees them would otherwise hold every fsync on the device until it has discarded the whole file.
+// discards blocks as it frees them would otherwise hold every fsync on the device until the whole file is done.
 // The steps run in the background, because callers hold locks that Raft needs. If the process ends first, the kernel
 // frees the rest.
 func removeAll(name string) error {
