@@ -27,7 +27,7 @@ const add = event => journal.write(JSON.stringify({ at: now(), queue: 0, offset:
 
 const quiet = { info() {}, debug() {}, warn() {}, error() {} }; // errors of sends are in the journal
 const client = {
-  nameSrv: options.namesrv,
+  nameSrv: options.namesrv.split(';'),
   accessKey: process.env.ROCKETMQ_ACCESS_KEY,
   secretKey: process.env.ROCKETMQ_SECRET_KEY,
   httpclient: { request() { throw new Error('the NameServer is given'); } },
