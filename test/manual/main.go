@@ -25,12 +25,13 @@ const (
 	consumed    = " && raftmq topic consume orders --group billing --from first --count 6"
 	keyedOrder  = ` && raftmq topic produce orders --key 4711 -m "order 4711"`
 	deadLetter  = ` && raftmq topic create %DLQ%billing --queues 1 && raftmq topic produce %DLQ%billing --key 1014 -m "order 1014" --property RETRY_TOPIC=orders`
-	twoReports  = " && for run in before after; do raftmq bench produce --rate 1000 --duration 5s -n 127.0.0.1:9876 --out $run.json || exit; done"
-	authority   = " && raftmq config init cluster.hcl --hosts 10.0.0.10 --tls"
-	archived    = ` && until raftmq tier status --topics | grep -q '^orders'; do sleep 1; done`
-	backedUp    = ` && until grep -rq '"restorable"' raftmq-dev/tier; do sleep 1; done`
-	emptied     = " && raftmq dev down && rm -r raftmq-dev/n? && ! raftmq dev up --timeout 10s" // the nodes wait as a standby
-	oldCluster  = "export NAMESRV_ADDR=127.0.0.1:32500 && raftmq dev up --dir raftmq-dev-old --nodes 1 --port-base 32500"
+	// twoReports is for the page of release 0.9.
+	twoReports = " && for run in before after; do raftmq bench produce --rate 1000 --duration 5s -n 127.0.0.1:9876 --out $run.json || exit; done"
+	authority  = " && raftmq config init cluster.hcl --hosts 10.0.0.10 --tls"
+	archived   = ` && until raftmq tier status --topics | grep -q '^orders'; do sleep 1; done`
+	backedUp   = ` && until grep -rq '"restorable"' raftmq-dev/tier; do sleep 1; done`
+	emptied    = " && raftmq dev down && rm -r raftmq-dev/n? && ! raftmq dev up --timeout 10s" // the nodes wait as a standby
+	oldCluster = "export NAMESRV_ADDR=127.0.0.1:32500 && raftmq dev up --dir raftmq-dev-old --nodes 1 --port-base 32500"
 )
 
 // pages has every page with a transcript, and the command that starts the cluster that the page assumes.
