@@ -93,7 +93,7 @@ func TestRemovedLogCountsUntilItIsFree(t *testing.T) {
 			{"other files grow", func() { free -= 20 }, 5},
 			{"more deleted", func() { other.Oldest, other.First = 31, 31 }, 6},
 			{"and more, late", func() { time.Sleep(freeingTime - 1); other.Oldest, other.First = 51, 51 }, 26},
-			{"only the first is overdue", func() { time.Sleep(2) }, 25},
+			{"only the first is overdue", func() { time.Sleep(time.Second) }, 25},
 			{"both are", func() { time.Sleep(freeingTime + 1) }, 5},
 		} {
 			step.do()
