@@ -48,6 +48,7 @@ type FS interface {
 	// Rename replaces newName if it exists. On Windows that file must not be open, and neither may a file in a renamed directory.
 	Rename(oldName, newName string) error
 	Remove(name string) error
+	// RemoveAll may return a few seconds before the space of a large file is free, unless the disk is nearly full.
 	RemoveAll(name string) error
 	// Link makes newName a hard link to oldName.
 	Link(oldName, newName string) error
