@@ -48,11 +48,19 @@ func hostOf(i int) string { return fmt.Sprint("10.0.0.", i+1) }
 
 // bubble runs a test with a group of n members that has a leader.
 func bubble(t *testing.T, n int, test func(*testing.T, *cluster)) {
+	bubbleWithNameServers(t, n, []string{"ns"}, test)
+}
+
+// bubbleWithNameServers is bubble with a NameServer on each of the hosts.
+func bubbleWithNameServers(t *testing.T, n int, hosts []string, test func(*testing.T, *cluster)) {
 	simcluster.Run(t, simcluster.Options{Layout: simcluster.Shared(0, n), NameServers: -1}, func(sim *simcluster.Cluster) {
 		c := &cluster{sim: sim, t: sim.T, net: sim.Net}
 		sim.Net.SetDefaultLatency(netsim.DefaultLatency)
-		sim.NameServers, sim.Configure, sim.OnBoot = []string{"ns:9876"}, configure, c.startProxy
-		sim.StartNameServer("ns:9876", namesrv.Options{ReadyAfter: -1, OrderTopicConf: true, AdminAllow: []string{"10.0.0.101/32"}})
+		sim.Configure, sim.OnBoot = configure, c.startProxy
+		for _, host := range hosts {
+			sim.NameServers = append(sim.NameServers, host+":9876")
+			sim.StartNameServer(host+":9876", namesrv.Options{ReadyAfter: -1, OrderTopicConf: true, AdminAllow: []string{"10.0.0.101/32"}})
+		}
 		sim.AddGroup(groupName, sim.Nodes...).Boot()
 		sim.OnBoot = nil
 		var err error

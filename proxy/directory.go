@@ -30,7 +30,7 @@ type directory struct {
 	asking  singleflight.Group
 
 	mu      sync.Mutex
-	leaders map[string]string // addresses by the name of the group
+	leaders addresses
 	asked   time.Time
 }
 
@@ -48,7 +48,7 @@ func (d *directory) address(ctx context.Context, name string, attempt int) (stri
 	return d.leader(ctx, name, attempt > 0)
 }
 
-// leader returns the address that a NameServer gives for a broker group. After a failure it asks again.
+// leader returns the address that the NameServers give for a broker group. After a failure it asks again.
 func (d *directory) leader(ctx context.Context, name string, failed bool) (string, error) {
 	if addr, ok := d.known(name, failed); ok {
 		return addr, nil
@@ -107,7 +107,7 @@ func (d *directory) knownNames() []string {
 	return names
 }
 
-// known is the address that a NameServer gave. After a failure it counts only if it is new.
+// known is the address that the NameServers gave. After a failure it counts only if it is new.
 func (d *directory) known(name string, failed bool) (addr string, ok bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -118,17 +118,11 @@ func (d *directory) known(name string, failed bool) (addr string, ok bool) {
 	return addr, ok
 }
 
-// ask asks a NameServer. Without a leader the member with the lowest id stands for its group: it forwards.
+// ask replaces the cache with what the NameServers say.
 func (d *directory) ask() error {
-	brokers, err := d.client.Admin().Cluster(context.Background(), "") // within the client's timeout
+	leaders, err := askNameServers(d.client)
 	if err != nil {
 		return err
-	}
-	leaders := map[string]string{}
-	for _, b := range brokers {
-		if len(b.Addrs) > 0 {
-			leaders[b.Name] = b.Addrs[slices.Min(slices.Collect(maps.Keys(b.Addrs)))]
-		}
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()

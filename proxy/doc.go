@@ -12,7 +12,7 @@
 // (answer.go) finds the session of the client by its id (session.go); what the method returns as an error becomes the
 // status of its answer (internal/convert). The method asks the NameServers for routes, and brokers through the session
 // (invoke.go): to them each client looks like one of their own, with its id, address, language and groups. Requests
-// to a member that has died are repeated at its successor (watchdog.go).
+// to a member that has died or is isolated are repeated at its successor (watchdog.go).
 //
 // A session has these parts: brokerClient sends its requests, registration sends its heartbeats, liveness withdraws it
 // when it is silent, telemetryRelay passes the requests of brokers to the client, leaseKeeper manages the messages that

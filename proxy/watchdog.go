@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/remoting"
+	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 const (
@@ -16,9 +17,10 @@ const (
 	pingPause = time.Second
 )
 
-// watchdogs end the requests that wait for a dead or frozen member of another process. Its connections stay open, so a
-// long poll would notice nothing for pollMax. A member is given up only if it does not answer a ping and the
-// NameServers name another one for its broker group: one that is just slow keeps its requests. The zero value is ready.
+// watchdogs end the requests that wait for a dead, frozen or isolated member of another process. Its connections stay
+// open, so a long poll would notice nothing for pollMax. A member is given up only if it does not answer a ping or
+// knows no leader, and the NameServers name another one for its broker group: one that is just slow keeps its requests.
+// The zero value is ready.
 type watchdogs struct {
 	mu     sync.Mutex
 	byName map[remoteMember]*watchdog
@@ -68,19 +70,28 @@ func (p *Proxy) invokeWatched(ctx context.Context, conns *remoting.Client, m rem
 // check looks at the member once, and schedules the next look unless no request waits any more.
 func (w *watchdog) check() {
 	overdue, isNeeded := w.findOverdue()
-	pause := watchEvery
-	switch {
-	case !isNeeded:
+	if !isNeeded {
 		return
-	case overdue == nil:
-	case w.answers(overdue.credentials):
-		pause = pingPause
-	case w.isReplaced():
-		w.giveUp()
-	default:
-		pause = directoryPause
+	}
+	pause := watchEvery
+	if overdue != nil {
+		pause = w.examine(overdue.credentials)
 	}
 	time.AfterFunc(pause, w.check)
+}
+
+// examine gives the member up if its requests are stuck, and returns the time until the next check.
+func (w *watchdog) examine(c credentials) time.Duration {
+	switch result := w.ping(c); {
+	case result == pingHealthy:
+		return pingPause
+	case !w.isReplaced():
+		return directoryPause
+	case result == pingLeaderless && w.ping(c) == pingHealthy: // it has heard of the new leader too, and forwards to it
+		return pingPause
+	}
+	w.giveUp()
+	return watchEvery
 }
 
 // findOverdue returns a request that has waited for watchEvery, if any. If none waits at all, it removes the watchdog.
@@ -99,12 +110,26 @@ func (w *watchdog) findOverdue() (overdue *watchedRequest, isNeeded bool) {
 	return nil, len(w.waiting) > 0
 }
 
-// answers pings the member. The proxy has no credentials of its own, and a ping without any would be logged as denied.
-func (w *watchdog) answers(c credentials) bool {
+type pingResult int
+
+const (
+	pingHealthy pingResult = iota
+	pingLeaderless
+	pingUnanswered
+)
+
+// ping uses a client's credentials. The proxy has none of its own, and a ping without any would be logged as denied.
+func (w *watchdog) ping(c credentials) pingResult {
 	ctx, cancel := context.WithTimeout(context.Background(), pingTime)
 	defer cancel()
-	_, err := w.proxy.own.brokers.general.Invoke(ctx, w.address, c.sign(ping))
-	return err == nil
+	resp, err := w.proxy.own.brokers.general.Invoke(ctx, w.address, c.sign(ping))
+	if err != nil {
+		return pingUnanswered
+	}
+	if _, leaderless := resp.Ext.Get(protocol.FieldLeaderless); leaderless {
+		return pingLeaderless
+	}
+	return pingHealthy
 }
 
 func (w *watchdog) isReplaced() bool {
@@ -119,7 +144,7 @@ func (w *watchdog) giveUp() {
 	waiting := w.waiting
 	w.waiting = map[*watchedRequest]bool{}
 	all.mu.Unlock()
-	w.proxy.logger.Info("member does not answer and has been replaced; repeating its requests", "broker", w.broker, "address", w.address)
+	w.proxy.logger.Info("member is silent or isolated, and has been replaced; repeating its requests", "broker", w.broker, "address", w.address)
 	w.proxy.own.brokers.general.CloseAddr(w.address)
 	for r := range waiting {
 		r.connections.CloseAddr(w.address)

@@ -17,6 +17,9 @@ const (
 	// FieldSuspects in the response to a pop lists the messages with which consumers have died repeatedly, by their
 	// positions in the body, from 0 and separated by commas.
 	FieldSuspects = "raftmq.suspects"
+	// FieldLeaderless in the response to CHECK_CLIENT_CONFIG, with which a proxy pings a member, says that the member
+	// knows no leader.
+	FieldLeaderless = "raftmq.leaderless"
 )
 
 // PropertyHeld in a ConsumerRunningInfo is how many messages a gRPC push consumer has received and not finished.
