@@ -18,7 +18,7 @@ import (
 // errNoBroker: no NameServer knows a member of the broker group.
 var errNoBroker = errors.New("broker is not registered at the NameServer")
 
-// directoryPause is between two requests to a NameServer for the addresses of the brokers. Every failed attempt after
+// directoryPause is the least time between two look-ups of the addresses of the brokers. Every failed attempt after
 // that pause replaces the whole cache, which has one entry for each broker group.
 const directoryPause = 100 * time.Millisecond
 

@@ -12,7 +12,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// laterAnswersWait is how long a look-up waits for the other NameServers once one has named a broker.
+// laterAnswersWait is how long a look-up waits for the other NameServers once half have responded, and one of
+// those has named a broker.
 const laterAnswersWait = 50 * time.Millisecond
 
 // addresses maps the name of a broker group to the address of its leader. Without a leader, the member with the lowest
@@ -44,12 +45,13 @@ func askNameServers(c *client.Client) (addresses, error) {
 		case r := <-results:
 			if r.err != nil {
 				failures = append(failures, r.err)
-				continue
+			} else {
+				answers = append(answers, r.answer)
 			}
-			answers = append(answers, r.answer)
-			if timeout == nil && len(r.answer) > 0 {
-				timeout = time.After(laterAnswersWait)
-			}
+		}
+		halfResponded := 2*(len(answers)+len(failures)) >= len(servers)
+		if timeout == nil && halfResponded && slices.ContainsFunc(answers, func(a addresses) bool { return len(a) > 0 }) {
+			timeout = time.After(laterAnswersWait)
 		}
 	}
 	if len(answers) == 0 {

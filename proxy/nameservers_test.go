@@ -3,6 +3,7 @@ package proxy
 import (
 	"fmt"
 	"maps"
+	"strings"
 	"testing"
 	"time"
 
@@ -42,6 +43,7 @@ func TestALocalProxyLeavesAnIsolatedMachine(t *testing.T) {
 				for _, host := range hosts {
 					if host != isolated {
 						c.net.Cut(hostOf(old), host)
+						c.net.SetLatency("127.0.0.1", host, laterAnswersWait) // the isolated one answers long before
 					}
 				}
 				// At first the isolated NameServer names the old leader, and later no broker at all.
@@ -61,4 +63,28 @@ func TestALocalProxyLeavesAnIsolatedMachine(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The NameServers still name the dead leader, which is no reason to leave a follower that waits for the next one.
+func TestRequestsWaitAtAFollowerThroughALongElection(t *testing.T) {
+	bubble(t, 3, func(t *testing.T, c *cluster) {
+		c.createGroup(false, 16, "T")
+		host := c.net.Host("127.0.0.1")
+		p, err := New(Options{Listener: c.listen(host, 8081), NameServers: c.sim.NameServers, Dial: host.Dial})
+		c.sim.Must(err)
+		c.sim.Go(func() { _ = p.Run(c.sim.Ctx) })
+		dead := c.leader()
+		leader, err := p.directory.address(t.Context(), groupName, 0)
+		c.sim.Must(err)
+		follower := remoteMember{groupName, strings.Replace(leader, hostOf(dead), hostOf((dead+1)%3), 1)}
+		c.net.Isolate(hostOf(dead))
+		c.net.Cut(hostOf((dead+1)%3), hostOf((dead+2)%3))
+		w := &watchdog{remoteMember: follower, proxy: p, waiting: map[*watchedRequest]bool{
+			{connections: p.own.brokers.general, cancel: func() { t.Error("the follower was given up") }}: true,
+		}}
+		c.eventually("the follower misses its leader", func() bool { return w.ping(w.address, nil) == pingLeaderless })
+		for range 5 {
+			pass(w.examine(nil))
+		}
+	})
 }

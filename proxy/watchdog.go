@@ -82,13 +82,20 @@ func (w *watchdog) check() {
 
 // examine gives the member up if its requests are stuck, and returns the time until the next check.
 func (w *watchdog) examine(c credentials) time.Duration {
-	switch result := w.ping(c); {
-	case result == pingHealthy:
+	result := w.ping(w.address, c)
+	if result == pingHealthy {
 		return pingPause
-	case !w.isReplaced():
+	}
+	successor, err := w.proxy.directory.leader(context.Background(), w.broker, true) // within the client's timeout
+	isReplaced := err == nil && successor != w.address
+	if result == pingLeaderless {
+		// Every member is leaderless during an election. This one is isolated only if it still is after that has ended.
+		isIsolated := isReplaced && w.ping(successor, c) == pingHealthy && w.ping(w.address, c) != pingHealthy
+		if !isIsolated {
+			return pingPause
+		}
+	} else if !isReplaced {
 		return directoryPause
-	case result == pingLeaderless && w.ping(c) == pingHealthy: // it has heard of the new leader too, and forwards to it
-		return pingPause
 	}
 	w.giveUp()
 	return watchEvery
@@ -119,10 +126,10 @@ const (
 )
 
 // ping uses a client's credentials. The proxy has none of its own, and a ping without any would be logged as denied.
-func (w *watchdog) ping(c credentials) pingResult {
+func (w *watchdog) ping(address string, c credentials) pingResult {
 	ctx, cancel := context.WithTimeout(context.Background(), pingTime)
 	defer cancel()
-	resp, err := w.proxy.own.brokers.general.Invoke(ctx, w.address, c.sign(ping))
+	resp, err := w.proxy.own.brokers.general.Invoke(ctx, address, c.sign(ping))
 	if err != nil {
 		return pingUnanswered
 	}
@@ -130,11 +137,6 @@ func (w *watchdog) ping(c credentials) pingResult {
 		return pingLeaderless
 	}
 	return pingHealthy
-}
-
-func (w *watchdog) isReplaced() bool {
-	address, err := w.proxy.directory.leader(context.Background(), w.broker, true) // within the client's timeout
-	return err == nil && address != w.address
 }
 
 // giveUp ends the requests and closes their connections, so that the member drops them if it comes back.
