@@ -17,7 +17,7 @@
 #   rolling         SIGTERM to each node in turn, started again when it has gone
 # The mode "table" runs alone, as root on Linux, and prints the table that docs/performance.md summarizes; see failover-table.sh. Its options and defaults:
 #   setups=floating,haproxy,neither  faults=kill,freeze,power,partition,rolling  count=3 (trials)  last=40  rate=4  queues=3
-#   clients=(all that have a push consumer); and dir, raftmq, journals and latency as below
+#   clients=(all but grpc-rust, which is slow to build); and dir, raftmq, journals and latency as below
 #
 # Options: count=20 (faults of each mode) pause=5 (seconds between faults) down=5 last=45 groups=1 rate=200 (messages a second)
 #   queues=8 (of the topic, in each group)  clients=go,java-5.5.0 (see compat-pair.sh; grpc-java and grpc-go are gRPC clients)
@@ -127,7 +127,7 @@ create_topic() {
 start() {
   local server=$namesrv
   [[ $1 != grpc-* ]] || server=$endpoints
-  [ "$1" != grpc-node ] || server=${server%%;*} # it accepts no list
+  [[ $1 != grpc-node && $1 != grpc-rust ]] || server=${server%%;*} # they accept no list with semicolons
   "$root/scripts/compat-pair.sh" "$1" "$server" topic="$2-${1//[^a-z0-9]/-}" journal="$journals/$2-$1.jsonl" rate="$rate" duration=86400 \
     lanes="$lanes" drain=$((2 * patience)) "${@:3}" \
     >>"$journals/$1.log" 2>&1 &

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"sync"
+	"time"
 
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
@@ -18,7 +19,17 @@ type driver struct {
 	mu      sync.Mutex
 	in      *json.Encoder
 	asked   int
-	waiting map[int]chan error // nil once the process has ended
+	waiting map[int]chan answer // nil once the process has ended
+}
+
+// answer is a line of a driver's output: the answer to request N, or a delivery to a push consumer.
+type answer struct {
+	N     int
+	Error string
+	Got   []struct {
+		ID, Body string
+		Ref      int
+	}
 }
 
 var errDriverEnded = errors.New("the driver has ended")
@@ -31,7 +42,7 @@ func startDriver(o options, name string, open *ledger) (clients, error) {
 	if err := errors.Join(err1, err2, process.Start()); err != nil {
 		return clients{}, err
 	}
-	d := &driver{in: json.NewEncoder(in), waiting: map[int]chan error{}}
+	d := &driver{in: json.NewEncoder(in), waiting: map[int]chan answer{}}
 	var reading sync.WaitGroup
 	reading.Go(func() { d.read(out, open) })
 	stop := func() {
@@ -39,39 +50,74 @@ func startDriver(o options, name string, open *ledger) (clients, error) {
 		reading.Wait()
 		process.Wait()
 	}
-	if err := d.ask(map[string]any{"do": "push", "group": name + "_c", "topic": o.topic, "filter": "*"}); err != nil {
+	if err := d.consume(o, name+"_c"); err != nil {
 		stop()
 		return clients{}, err
 	}
-	return clients{func(e *pair.Event) error { return d.ask(map[string]any{"do": "send", "topic": o.topic, "body": e.ID}) }, stop}, nil
+	send := func(e *pair.Event) error {
+		_, err := d.ask(map[string]any{"do": "send", "topic": o.topic, "body": e.ID})
+		return err
+	}
+	return clients{send, stop}, nil
+}
+
+// consume starts a push consumer. The Rust client has none, so it runs a simple consumer.
+func (d *driver) consume(o options, group string) error {
+	kind := "push"
+	if o.driverClient == "rust" {
+		kind = "simple"
+	}
+	_, err := d.ask(map[string]any{"do": kind, "group": group, "topic": o.topic, "filter": "*"})
+	if err == nil && kind == "simple" {
+		go d.receive(group)
+	}
+	return err
+}
+
+// receive receives and acknowledges messages until the process ends. They are invisible for a minute, like those of a
+// push consumer, and return if the acknowledgement fails.
+func (d *driver) receive(group string) {
+	for {
+		a, err := d.ask(map[string]any{"do": "receive", "group": group, "most": 32, "lease": time.Minute.Milliseconds()})
+		if errors.Is(err, errDriverEnded) {
+			return
+		} else if err != nil {
+			time.Sleep(100 * time.Millisecond) // as an application pauses after an error
+		}
+		for _, m := range a.Got {
+			go d.ask(map[string]any{"do": "ack", "ref": m.Ref})
+		}
+	}
 }
 
 // ask sends a request and waits for its answer.
-func (d *driver) ask(request map[string]any) error {
-	answer := make(chan error, 1)
+func (d *driver) ask(request map[string]any) (answer, error) {
+	answered := make(chan answer, 1)
 	d.mu.Lock()
 	err := errDriverEnded
 	if d.waiting != nil {
 		d.asked++
-		request["n"], d.waiting[d.asked] = d.asked, answer
+		request["n"], d.waiting[d.asked] = d.asked, answered
 		err = d.in.Encode(request)
 	}
 	d.mu.Unlock()
 	if err != nil {
-		return err
+		return answer{}, err
 	}
-	return <-answer
+	a, ok := <-answered
+	if !ok {
+		return a, errDriverEnded
+	} else if a.Error != "" {
+		return a, errors.New(a.Error)
+	}
+	return a, nil
 }
 
 // read passes on answers and deliveries until the process ends. gRPC clients do not tell where a message is stored, so
 // its message id stands for its position: a message that was stored twice counts as delivered again.
 func (d *driver) read(out io.Reader, open *ledger) {
 	for lines := json.NewDecoder(out); ; {
-		var line struct {
-			N     int
-			Error string
-			Got   []struct{ ID, Body string }
-		}
+		var line answer
 		if lines.Decode(&line) != nil {
 			break
 		}
@@ -79,19 +125,16 @@ func (d *driver) read(out io.Reader, open *ledger) {
 			open.delivered(m.Body, &primitive.MessageQueue{BrokerName: m.ID}, 0)
 		}
 		d.mu.Lock()
-		if answer := d.waiting[line.N]; answer != nil {
+		if answered := d.waiting[line.N]; answered != nil {
 			delete(d.waiting, line.N)
-			if line.Error != "" {
-				answer <- errors.New(line.Error)
-			}
-			close(answer)
+			answered <- line
 		}
 		d.mu.Unlock()
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, answer := range d.waiting {
-		answer <- errDriverEnded
+	for _, answered := range d.waiting {
+		close(answered)
 	}
 	d.waiting = nil
 }

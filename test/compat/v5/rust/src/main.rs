@@ -28,7 +28,7 @@ struct Driver {
     endpoint: String,
     producer: Mutex<Option<Arc<Producer>>>,
     consumers: Mutex<HashMap<String, Arc<Consumer>>>,
-    held: Mutex<Vec<(Arc<Consumer>, MessageView)>>,
+    held: Mutex<Vec<(Arc<Consumer>, Arc<MessageView>)>>,
 }
 
 fn text(r: &Value, name: &str) -> String {
@@ -128,15 +128,15 @@ impl Driver {
         for m in all {
             got.push(json!({"ref": held.len() + 1, "at": millis() as u64, "group": group, "topic": m.topic(), "id": m.message_id(), "body": String::from_utf8_lossy(m.body()),
                 "tag": m.tag().unwrap_or_default(), "keys": m.keys(), "lane": m.message_group().unwrap_or_default(), "attempt": m.delivery_attempt(), "properties": m.properties()}));
-            held.push((consumer.clone(), m));
+            held.push((consumer.clone(), Arc::new(m)));
         }
         Ok(json!({"got": got}))
     }
 
     async fn ack(&self, r: &Value) -> Outcome {
-        let held = self.held.lock().await;
-        let (consumer, message) = &held[r["ref"].as_u64().ok_or("which message?")? as usize - 1];
-        consumer.client.ack(message).await?;
+        let index = r["ref"].as_u64().ok_or("which message?")? as usize - 1;
+        let (consumer, message) = self.held.lock().await[index].clone(); // a slow acknowledgement must not block receives
+        consumer.client.ack(&*message).await?;
         Ok(json!({}))
     }
 
