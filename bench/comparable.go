@@ -50,19 +50,22 @@ func capacityMetric(r *Run) (float64, bool) {
 // pairSearches attaches the capacities of two searches to their runs. If the names of those differ, it takes the rates
 // out of them, so that the runs of the same workload match. Other reports are returned as they are.
 func pairSearches(a, b *Report) (*Report, *Report) {
-	isSearch := func(r *Report) bool { return r.Search != nil && len(r.Runs) == 1 }
-	rename := isSearch(a) && isSearch(b) && a.Runs[0].Name != b.Runs[0].Name
-	withCapacity := func(r *Report) *Report {
-		if !isSearch(r) {
-			return r
-		}
-		run := r.Runs[0]
-		if run.search = r.Search; rename {
-			run.Name = strings.Replace(run.Name, fmt.Sprintf("rate%g", run.Settings.Rate), "find-max", 1)
-		}
-		return &Report{Runs: []Run{run}}
+	rename := a.isSearch() && b.isSearch() && a.Runs[0].Name != b.Runs[0].Name
+	return a.withCapacity(rename), b.withCapacity(rename)
+}
+
+func (r *Report) isSearch() bool { return r.Search != nil && len(r.Runs) == 1 }
+
+// withCapacity attaches the capacity of a search to a copy of its run. With rename, it takes the rate out of the name.
+func (r *Report) withCapacity(rename bool) *Report {
+	if !r.isSearch() {
+		return r
 	}
-	return withCapacity(a), withCapacity(b)
+	run := r.Runs[0]
+	if run.search = r.Search; rename {
+		run.Name = strings.Replace(run.Name, fmt.Sprintf("rate%g", run.Settings.Rate), "find-max", 1)
+	}
+	return &Report{Runs: []Run{run}}
 }
 
 // CompareWarnings returns the reasons why the differences between two reports may mislead.

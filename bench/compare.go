@@ -59,6 +59,7 @@ type Difference struct {
 	// Percent is the change from a to b; 0 if a is 0 or one is missing.
 	Percent float64 `json:"percent"`
 	Failed  string  `json:"failed,omitempty"` // the condition that it meets
+	Rounds  *Rounds `json:"rounds,omitempty"` // only from CompareRounds
 }
 
 // Condition is what --fail-if says: that a metric of b is more (or less) than so much beyond that of a, or than a fixed value.
@@ -153,30 +154,35 @@ func differences(a, b *Run, conditions []Condition) []Difference {
 		x, okA := figure(a, m.of)
 		y, okB := figure(b, m.of)
 		d := Difference{Run: cmp.Or(a, b).Name, Metric: m.name, A: x, B: y}
-		switch {
-		case !okA && !okB:
-			continue
-		case !okA:
-			d.Missing = "a"
-		case !okB:
-			d.Missing = "b"
-		case x != 0:
-			d.Percent = round(100*(y-x)/x, 1)
-		}
-		for _, c := range conditions {
-			switch {
-			case c.metric != m.name, !okA && c.percent:
-			case !okB:
-				d.Failed = c.text + ": not measured in B"
-			case c.met(&d):
-				d.Failed = c.text
-			}
-		}
-		if d.Missing == "" || d.Failed != "" {
+		if d.evaluate(okA, okB, conditions) {
 			out = append(out, d)
 		}
 	}
 	return out
+}
+
+// evaluate sets Missing, Percent and Failed, given which sides have the figure. It reports whether d is to be shown.
+func (d *Difference) evaluate(okA, okB bool, conditions []Condition) bool {
+	switch {
+	case !okA && !okB:
+		return false
+	case !okA:
+		d.Missing = "a"
+	case !okB:
+		d.Missing = "b"
+	case d.A != 0:
+		d.Percent = round(100*(d.B-d.A)/d.A, 1)
+	}
+	for _, c := range conditions {
+		switch {
+		case c.metric != d.Metric, !okA && c.percent:
+		case !okB:
+			d.Failed = c.text + ": not measured in B"
+		case c.met(d):
+			d.Failed = c.text
+		}
+	}
+	return d.Missing == "" || d.Failed != ""
 }
 
 // WriteDifferences writes a table; figures that became worse by 5 % or more, or are no longer 0, have a mark.
@@ -186,6 +192,9 @@ func WriteDifferences(w io.Writer, all []Difference) error {
 	for i := range all {
 		d := &all[i]
 		a, b := d.Values()
+		if d.Rounds != nil {
+			a, b = a+d.rangeText(d.Rounds.A), b+d.rangeText(d.Rounds.B)
+		}
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\n", d.Run, d.Metric, a, b, d.change(), d.verdict())
 	}
 	return t.Flush()
@@ -227,6 +236,9 @@ func (d *Difference) value(x float64) string {
 func (d *Difference) verdict() string {
 	if d.Failed != "" {
 		return "FAILED: " + d.Failed
+	}
+	if d.Rounds != nil && d.Rounds.Verdict != "" {
+		return d.Rounds.Verdict
 	}
 	for _, m := range metrics {
 		worse := d.Percent >= 5 || d.Missing == "" && d.A == 0 && d.B > 0

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -19,8 +20,10 @@ func newBenchCompare(env command.Environment) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "compare A.json B.json",
 		Short: "Compare two benchmark reports and detect regressions",
-		Long: `Compare the runs that have the same name in two JSON reports, or the capacities that --find-max found. One pair
-of runs cannot tell a difference from noise; raftmq bench versus measures two clusters in several rounds.
+		Long: `Compare the runs that have the same name in two JSON reports, or the capacities that --find-max found.
+
+A side can also be a directory of reports. Its figures are then their medians, but the highest counts of errors,
+lost messages and duplicates. With three or more reports a side, a verdict tells a difference from noise.
 
 --fail-if takes a metric, a direction and a limit. The limit is a percentage change from A (p99>+10%,
 rate<-5%) or an absolute value in B (p99>12ms, lost>0). The exit code is 1 if any condition is met.
@@ -34,11 +37,11 @@ The streams delivered, delayed, received and acknowledged have rate, p50, p99, p
 			if err != nil {
 				return err
 			}
-			a, err := readReport(args[0])
+			a, err := readSide(args[0])
 			if err != nil {
 				return err
 			}
-			b, err := readReport(args[1])
+			b, err := readSide(args[1])
 			if err != nil {
 				return err
 			}
@@ -60,6 +63,31 @@ func parseConditions(texts []string) ([]bench.Condition, error) {
 		out = append(out, c)
 	}
 	return out, nil
+}
+
+// readSide reads a report, or all JSON files of a directory except the hidden ones.
+func readSide(path string) (reports []*bench.Report, err error) {
+	if info, err := os.Stat(path); err != nil || !info.IsDir() {
+		r, err := readReport(path)
+		return []*bench.Report{r}, err
+	}
+	entries, err := os.ReadDir(path)
+	if err != nil {
+		return nil, err
+	}
+	for _, entry := range entries {
+		if name := entry.Name(); strings.EqualFold(filepath.Ext(name), ".json") && !strings.HasPrefix(name, ".") {
+			r, err := readReport(filepath.Join(path, name))
+			if err != nil {
+				return nil, err
+			}
+			reports = append(reports, r)
+		}
+	}
+	if len(reports) == 0 {
+		return nil, fmt.Errorf("the directory %s has no JSON report; write one with --out", path)
+	}
+	return reports, nil
 }
 
 // reportBytesMax is larger than the limit of other files, because a report grows with every second of its run.
@@ -88,8 +116,8 @@ func readReport(file string) (*bench.Report, error) {
 	return r, nil
 }
 
-func compareReports(cmd *cobra.Command, output *command.Output, a, b *bench.Report, conditions []bench.Condition) error {
-	all, unmatched := bench.Compare(a, b, conditions)
+func compareReports(cmd *cobra.Command, output *command.Output, a, b []*bench.Report, conditions []bench.Condition) error {
+	all, unmatched := bench.CompareRounds(a, b, conditions)
 	if len(all) == 0 {
 		return fmt.Errorf("the reports have no run in common; only one of them has: %s", strings.Join(unmatched, ", "))
 	}
@@ -100,7 +128,7 @@ func compareReports(cmd *cobra.Command, output *command.Output, a, b *bench.Repo
 	for _, name := range unmatched {
 		fmt.Fprintf(cmd.ErrOrStderr(), "only in one report: %s\n", name)
 	}
-	for _, text := range bench.CompareWarnings(a, b) {
+	for _, text := range bench.CompareRoundsWarnings(a, b) {
 		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", command.Plain(text))
 	}
 	var failed []string
