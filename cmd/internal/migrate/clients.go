@@ -101,7 +101,7 @@ func (a application) concerns() (all []string) {
 	}
 	switch {
 	case !a.consumes:
-	case a.Language == "GO" || (a.Language == "JAVA" && a.Version < firstJavaWithLogin):
+	case a.Language == "GO" || a.Language == "CPP" || (a.Language == "JAVA" && a.Version < firstJavaWithLogin):
 		all = append(all, "it can pause for 30 s in any fail-over")
 	default:
 		all = append(all, "a fail-over can pause it for 30 s, without floating addresses or a balancer")
