@@ -88,7 +88,7 @@ func (r *runner) sampleSends(s *system, threads int, d time.Duration, x sample) 
 }
 
 func (r *runner) remoting(s *system, d time.Duration) error {
-	return r.stockSends(s, d, "remoting", s.nameServer, threadCounts, sample{Section: remotingSection})
+	return r.stockSends(s, remotingLength*d, "remoting", s.nameServer, threadCounts, sample{Section: remotingSection})
 }
 
 func (r *runner) grpc(s *system, d time.Duration) error {

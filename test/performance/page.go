@@ -106,7 +106,7 @@ func (r *results) blocks() map[string]string {
 	roundTrip := figure{section: delaySection, level: 1, value: func(x sample) float64 { return x.RoundTrip }}
 	return map[string]string{
 		"setting": fmt.Sprintf("Measured on %s, with %s, %s. Samples last %.2g–%.2g s, and JVMs warm up for at least %.0f s.\n",
-			r.Machine, r.Version, r.Peers, r.Seconds*2/3, r.Seconds*3/2, r.WarmUpSeconds),
+			r.Machine, r.Version, r.Peers, r.Seconds*2/3, r.Seconds*remotingLength, r.WarmUpSeconds),
 		"remoting": r.table(append(threadRates(remotingSection), sendCosts...), raftmq, raftmqOneGroup, rocketMQSync, rocketMQAsync, rocketMQSingle),
 		"delay": r.table(threadRates(delaySection), raftmq, rocketMQSync, rocketMQSingle) +
 			fmt.Sprintf("\nAn idle round trip took %s ms.\n", r.cell(raftmq, roundTrip)),

@@ -41,6 +41,7 @@ const (
 	steadyRate        = 1000
 	popsInFlight      = 128
 	e2eThreads        = 128
+	remotingLength    = 3    // times the usual length of a sample, because short ones understate RocketMQ
 	failedShareMax    = 0.01 // a higher share of failed requests is marked in tables
 	compilingShareMax = 0.1  // a higher median share means that a JVM was not warm, and is marked in tables
 )
