@@ -196,10 +196,11 @@ func (m *manual) follow(s *shell, name string, replacements ...string) (all stri
 // paddedAddress matches an address in a table. That of the page is one character shorter.
 var paddedAddress = regexp.MustCompile(regexp.QuoteMeta(production) + `\S+  `)
 
-// asOnThePage replaces the test's addresses and directories with those that the pages use.
+// asOnThePage replaces the test's addresses, directories and year with those that the pages use.
 func (s *shell) asOnThePage(output string) string {
 	output = paddedAddress.ReplaceAllString(output, "$0 ")
-	return strings.NewReplacer(s.root, "", "../../var/", "/var/", production, "10.0.0.").Replace(output)
+	return strings.NewReplacer(s.root, "", "../../var/", "/var/", production, "10.0.0.",
+		"2000-01-01", "2027-01-01", "20000101T", "20270101T").Replace(output)
 }
 
 func (m *manual) expect(text, want string, count int) {
