@@ -64,8 +64,13 @@ func printSlowest(out io.Writer, results []result) {
 	slices.SortStableFunc(rows, func(a, b row) int { return cmp.Compare(b.took, a.took) })
 	table := newTable(out)
 	fmt.Fprintln(table, "\nSLOWEST TESTS\tPACKAGE\tSTAGE\tSECONDS")
-	for _, r := range rows[:min(len(rows), slowestTestsMax)] {
-		fmt.Fprintf(table, "%s\t%s\t%s\t%.1f\n", r.name, strings.TrimPrefix(r.pkg, module+"/"), r.stage, r.took.Seconds())
+	shown := map[string]bool{} // a repeated test is listed once
+	for _, r := range rows {
+		cells := r.name + "\t" + strings.TrimPrefix(r.pkg, module+"/") + "\t" + r.stage
+		if !shown[cells] && len(shown) < slowestTestsMax {
+			shown[cells] = true
+			fmt.Fprintf(table, "%s\t%.1f\n", cells, r.took.Seconds())
+		}
 	}
 	table.Flush()
 }
