@@ -12,9 +12,11 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// laterAnswersWait is how long a look-up waits for the other NameServers once half have responded, and one of
-// those has named a broker.
-const laterAnswersWait = 50 * time.Millisecond
+// Once a NameServer has named a broker, a look-up waits for the others only briefly.
+const (
+	firstHalfWait    = 250 * time.Millisecond // for each response until half of them have responded
+	laterAnswersWait = 50 * time.Millisecond  // for each further one
+)
 
 // addresses maps the name of a broker group to the address of its leader. Without a leader, the member with the lowest
 // id stands for its group, because it forwards requests.
@@ -49,8 +51,11 @@ func askNameServers(c *client.Client) (addresses, error) {
 				answers = append(answers, r.answer)
 			}
 		}
-		halfResponded := 2*(len(answers)+len(failures)) >= len(servers)
-		if timeout == nil && halfResponded && slices.ContainsFunc(answers, func(a addresses) bool { return len(a) > 0 }) {
+		switch {
+		case !slices.ContainsFunc(answers, func(a addresses) bool { return len(a) > 0 }):
+		case 2*(len(answers)+len(failures)) < len(servers):
+			timeout = time.After(firstHalfWait)
+		default:
 			timeout = time.After(laterAnswersWait)
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+
+	"github.com/raftmq/raftmq/client"
 )
 
 func TestMostNameServersDecideWhereABrokerGroupIs(t *testing.T) {
@@ -85,6 +87,24 @@ func TestRequestsWaitAtAFollowerThroughALongElection(t *testing.T) {
 		c.eventually("the follower misses its leader", func() bool { return w.ping(w.address, nil) == pingLeaderless })
 		for range 5 {
 			pass(w.examine(nil))
+		}
+	})
+}
+
+func TestSilentNameServersDelayALookupOnlyBriefly(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, c *cluster) {
+		servers := c.sim.NameServers
+		for _, host := range []string{"frozen1", "frozen2"} {
+			defer c.listen(c.net.Host(host), 9876).Close()
+			servers = append([]string{host + ":9876"}, servers...)
+			lookups, err := client.New(client.Options{NameServers: servers, Dial: c.net.Host(appHost).Dial})
+			c.sim.Must(err)
+			defer lookups.Close()
+			began := time.Now()
+			found, err := askNameServers(lookups)
+			if took := time.Since(began); err != nil || found[groupName] == "" || took > 2*firstHalfWait {
+				t.Errorf("%v: got %v, %v after %v", servers, found, err, took)
+			}
 		}
 	})
 }
