@@ -31,6 +31,11 @@ func CompareRounds(a, b []*Report, conditions []Condition) (out []Difference, un
 			case m.name != "cores" && min(d.A, d.B) > 0:
 				_, r.Verdict = Result{Unit: latencyUnit, A: r.A, B: r.B}.judge()
 			}
+			for _, c := range conditions {
+				if c.metric == m.name && r.B.Rounds < len(run.sides[1]) {
+					d.Failed = c.text + ": not measured in every round of B"
+				}
+			}
 			if d.evaluate(r.A.Rounds > 0, r.B.Rounds > 0, conditions) {
 				out = append(out, d)
 			}

@@ -23,6 +23,8 @@ func TestSeveralReportsASideAreCompared(t *testing.T) {
 	}
 	steady, lossy, renamed := withRates(99, 100, 101), withRates(99, 100, 101), withRates(100)
 	lossy[1].Runs[0].Checks.Lost = 2
+	unchecked := withRates(99, 100, 101)
+	unchecked[2].Runs[0].Checks = nil
 	renamed[0].Runs[0].Name = "produce"
 	for _, c := range []struct {
 		a, b            []*Report
@@ -33,6 +35,7 @@ func TestSeveralReportsASideAreCompared(t *testing.T) {
 		{steady, withRates(50, 51, 102), "rate<-5%", "-49.0% FAILED: rate<-5%"},
 		{steady, withRates(200), "rate<-5%", "200 +100.0% too few rounds to tell"},
 		{steady, lossy, "lost>0", "lost 0 2 (0–2) from 0 FAILED: lost>0"},
+		{steady, unchecked, "lost>0", "FAILED: lost>0: not measured in every round of B"},
 		{steady, renamed, "rate<-5%", "rate 100 (99–101) - - FAILED: rate<-5%: not measured in B"},
 		{searches(99, 100, 101), searches(49, 50, 51), "lost>0", "e2e find-max capacity 100 (99–101) 50 (49–51) -50.0% A is better"},
 	} {
