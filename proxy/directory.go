@@ -18,8 +18,8 @@ import (
 // errNoBroker: no NameServer knows a member of the broker group.
 var errNoBroker = errors.New("broker is not registered at the NameServer")
 
-// directoryPause is the least time between two look-ups of the addresses of the brokers. Every failed attempt after
-// that pause replaces the whole cache, which has one entry for each broker group.
+// directoryPause is how long an address is trusted after a look-up, even if requests to it fail. A later failure, or a
+// request for an unknown broker group, replaces the whole cache, which has one entry for each broker group.
 const directoryPause = 100 * time.Millisecond
 
 // directory knows where the leaders of broker groups are.

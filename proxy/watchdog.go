@@ -83,14 +83,14 @@ func (w *watchdog) check() {
 // examine gives the member up if its requests are stuck, and returns the time until the next check.
 func (w *watchdog) examine(c credentials) time.Duration {
 	result := w.ping(w.address, c)
-	if result == pingHealthy {
+	if result == pingAnswered {
 		return pingPause
 	}
 	successor, err := w.proxy.directory.leader(context.Background(), w.broker, true) // within the client's timeout
 	isReplaced := err == nil && successor != w.address
 	if result == pingLeaderless {
 		// Every member is leaderless during an election. This one is isolated only if it still is after that has ended.
-		isIsolated := isReplaced && w.ping(successor, c) == pingHealthy && w.ping(w.address, c) != pingHealthy
+		isIsolated := isReplaced && w.ping(successor, c) == pingAnswered && w.ping(w.address, c) != pingAnswered
 		if !isIsolated {
 			return pingPause
 		}
@@ -120,7 +120,7 @@ func (w *watchdog) findOverdue() (overdue *watchedRequest, isNeeded bool) {
 type pingResult int
 
 const (
-	pingHealthy pingResult = iota
+	pingAnswered pingResult = iota // also with a refusal
 	pingLeaderless
 	pingUnanswered
 )
@@ -136,7 +136,7 @@ func (w *watchdog) ping(address string, c credentials) pingResult {
 	if _, leaderless := resp.Ext.Get(protocol.FieldLeaderless); leaderless {
 		return pingLeaderless
 	}
-	return pingHealthy
+	return pingAnswered
 }
 
 // giveUp ends the requests and closes their connections, so that the member drops them if it comes back.
