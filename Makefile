@@ -8,7 +8,7 @@ build:
 dev: build
 	./raftmq dev up --nodes 3
 
-# See docs/testing.md. .ci/run runs "test" and "essential". "ci" is "test" and then all "checks".
+# See docs/internals/testing.md. .ci/run runs "test" and "essential". "ci" is "test" and then all "checks".
 # STAGES="lint sim" runs only those stages.
 # "changed" checks what your change can affect, and "stress" repeats its tests. BASE names the commit to compare with.
 # "campaign" samples mutants, seeds and fail-overs for at most 90 minutes, unless FULL=1, and resumes where it stopped.
@@ -19,7 +19,7 @@ test changed stress essential checks ci campaign:
 generate:
 	scripts/generate.sh
 
-# Archives, .deb, .rpm, image, chart and checksums in dist/, see docs/releasing.md.
+# Archives, .deb, .rpm, image, chart and checksums in dist/, see docs/internals/releasing.md.
 # VERSION=0.9.1 gives them another version than that of the source, ARCH=amd64 leaves the other architecture out.
 # DESKTOP= leaves out the archives for macOS and Windows.
 # ROCKETMQ_IMAGE= leaves out the image for RocketMQ's compose files. It is made if debian-archive-keyring is installed.

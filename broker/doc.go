@@ -36,6 +36,6 @@
 //
 // A handler runs on the reader goroutine of a connection and must not block, so no goroutine waits per request: a later reply comes from a completion of
 // raftlog, from a long poll, from the gate or from a forwarding stream. Every background loop is started by Run, ends with its context and is waited for.
-// What handlers share is immutable or has its own mutex; docs/locking.md lists those that may be held together or over a proposal. Whatever runs for a request
+// What handlers share is immutable or has its own mutex; docs/internals/locking.md lists those that may be held together or over a proposal. Whatever runs for a request
 // on another goroutine defers the request's Recover, so that a panic ends that request only.
 package broker

@@ -250,7 +250,7 @@ func TestRN6_StrangersDoNotKeepMembersOut(t *testing.T) {
 		c.kill(away.name)
 		leader := c.leader()
 		evil := c.net.Host("evil")
-		const perHost = 32 // docs/threats.md
+		const perHost = 32 // docs/internals/threats.md
 		var held []net.Conn
 		for range 3 * perHost {
 			conn, err := evil.Dial(t.Context(), leader.name+":"+testPort)

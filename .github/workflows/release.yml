@@ -1,4 +1,4 @@
-# Builds the files of a tagged release, and attaches them to a draft. See docs/releasing.md.
+# Builds the files of a tagged release, and attaches them to a draft. See docs/internals/releasing.md.
 name: Release
 
 on:

@@ -11,7 +11,7 @@
 //
 // A Raft entry holds a batch of commands, which the log format calls sub-records. A command's span is the number of following commands that are cancelled if
 // it has no effect. An image is a snapshot, and a boundary is the command that marks a snapshot point. A checkpoint writes the changed records to state.db.
-// docs/code-names.md translates the exported names for leases (Take, Done, Passed) and pending messages (Waiting).
+// docs/internals/code-names.md translates the exported names for leases (Take, Done, Passed) and pending messages (Waiting).
 //
 // # Flow
 //

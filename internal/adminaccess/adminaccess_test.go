@@ -55,5 +55,5 @@ func TestDesignPageHasTheTable(t *testing.T) {
 	for _, r := range verdicts {
 		rows = append(rows, []string{r.forAdmins, r.mode, r.trusted, r.superUser, r.awaitsUsers, answers[r.want]})
 	}
-	formatpage.Generate(t, "../../docs/design.md", []string{"For administrators", "Mode", "Trusted", "Super user", "Awaits users", "Answer"}, rows)
+	formatpage.Generate(t, "../../docs/internals/design.md", []string{"For administrators", "Mode", "Trusted", "Super user", "Awaits users", "Answer"}, rows)
 }

@@ -6,5 +6,6 @@
 //
 // # Invariants
 //
-//  1. The decision depends only on its argument. docs/design.md has the table, which the test of this package writes.
+//  1. The decision depends only on its argument. docs/internals/design.md has the table, which the test of this package
+//     writes.
 package adminaccess

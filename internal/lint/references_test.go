@@ -31,8 +31,8 @@ var (
 // TestCommentsCiteWhatIsThere: pages, files, decisions ("design D8") and threats ("R-L6") that comments name are in the
 // repository.
 func TestCommentsCiteWhatIsThere(t *testing.T) {
-	decisions := defined(t, "docs/design.md", `(?m)^### (D\d+) `)
-	threats := defined(t, "docs/threats.md", `(?m)^\| [^|]+ \((R-[A-Z]\d+)\) \|`)
+	decisions := defined(t, "docs/internals/design.md", `(?m)^### (D\d+) `)
+	threats := defined(t, "docs/internals/threats.md", `(?m)^\| [^|]+ \((R-[A-Z]\d+)\) \|`)
 	all := remarks(t)
 	if len(all) < 1000 {
 		t.Fatalf("found only %d comments", len(all))
@@ -41,12 +41,12 @@ func TestCommentsCiteWhatIsThere(t *testing.T) {
 		missing := func(what, page string) { t.Errorf("%s:%d names %s, which is not in %s", r.path, r.line, what, page) }
 		for _, d := range citedDecision.FindAllString(r.text, -1) {
 			if !decisions[d] {
-				missing(d, "docs/design.md")
+				missing(d, "docs/internals/design.md")
 			}
 		}
 		for _, id := range citedThreat.FindAllString(r.text, -1) {
 			if !threats[id] {
-				missing(id, "docs/threats.md")
+				missing(id, "docs/internals/threats.md")
 			}
 		}
 		for _, name := range append(citedFile.FindAllString(r.text, -1), pathsIn(t, r.text)...) {

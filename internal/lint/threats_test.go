@@ -18,7 +18,7 @@ func TestNamedTestsExist(t *testing.T) {
 			}
 		}
 	}
-	for _, page := range []string{"docs/threats.md", "docs/testing.md"} {
+	for _, page := range []string{"docs/internals/threats.md", "docs/internals/testing.md"} {
 		text, err := os.ReadFile(filepath.Join(root(t), page))
 		if err != nil {
 			t.Fatal(err)
@@ -35,9 +35,9 @@ func TestNamedTestsExist(t *testing.T) {
 	}
 }
 
-// TestClassesAndCheckersAreExplained: a failed history names its class and the checker that found something, and docs/testing.md says what they are.
+// TestClassesAndCheckersAreExplained: a failed history names its class and the checker that found something, and docs/internals/testing.md says what they are.
 func TestClassesAndCheckersAreExplained(t *testing.T) {
-	const page = "docs/testing.md"
+	const page = "docs/internals/testing.md"
 	text, err := os.ReadFile(filepath.Join(root(t), page))
 	if err != nil {
 		t.Fatal(err)

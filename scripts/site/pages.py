@@ -1,6 +1,7 @@
 """MkDocs hooks that build the site from the repository's Markdown files, which are written for GitHub.
 
 The pages keep their paths, so their relative links work in both places. The navigation is read from docs/README.md.
+The pages for contributors are left out, and links to them lead to the repository.
 """
 
 import posixpath
@@ -11,7 +12,7 @@ from mkdocs.structure.files import File, InclusionLevel
 from pygments.lexers.shell import BashSessionLexer
 
 ROOT = Path(__file__).resolve().parents[2]
-PATTERNS = ["*.md", "*/README*.md", "docs/**/*.md", "docs/pictures/*"]
+PATTERNS = ["README*.md", "CHANGELOG.md", "deploy/README*.md", "examples/README*.md", "docs/*.md", "docs/pictures/*"]
 INDEX = "docs/README.md"
 OLD_RELEASES = "docs/older-upgrades.md"  # reached by links, but neither in the navigation nor in the search
 
@@ -49,14 +50,12 @@ def on_config(config):
         elif marker == "###":
             entries = []
             tab.append({title: entries})
-        for target, _ in LINK.findall(line):
-            entries += navigation_entries(resolve(INDEX, target))
+        elif marker == "-":
+            for target, _ in LINK.findall(line):
+                entries += navigation_entries(resolve(INDEX, target))
 
 
 def navigation_entries(path):
-    if (ROOT / path).is_dir():
-        pages = [page for page in sources() if page.startswith(path + "/")]
-        return [{posixpath.basename(path).capitalize(): pages}]
     if is_translation(path):
         return []  # the first line of the English page links to it
     return [{title_of(path): path}]

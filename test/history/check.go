@@ -7,7 +7,7 @@ type Problem struct{ Checker, Text string }
 
 func (p Problem) String() string { return p.Checker + ": " + p.Text }
 
-// checkers are all checkers of a recorded history, by the numbers of docs/testing.md.
+// checkers are all checkers of a recorded history, by the numbers of docs/internals/testing.md.
 var checkers = []struct {
 	name string
 	find func(*History, *report)

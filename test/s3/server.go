@@ -65,7 +65,7 @@ func Start(t testing.TB) *Server {
 	}
 	weed, err := exec.LookPath("weed")
 	if err != nil {
-		const missing = "weed (SeaweedFS) is not in PATH; docs/testing.md says how to install it"
+		const missing = "weed (SeaweedFS) is not in PATH; docs/internals/testing.md says how to install it"
 		if os.Getenv("REQUIRE") != "" {
 			t.Fatal(missing)
 		}

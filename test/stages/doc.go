@@ -3,8 +3,8 @@
 //
 // # What it is not
 //
-// It tests nothing itself. Every stage is a "go test" command or a script that also runs alone; docs/testing.md
-// describes them.
+// It tests nothing itself. Every stage is a "go test" command or a script that also runs alone;
+// docs/internals/testing.md describes them.
 //
 // # Flow
 //

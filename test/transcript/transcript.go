@@ -91,7 +91,7 @@ func (c Command) Compare(output string) error {
 	if slices.Equal(shape(output), shape(c.Output)) {
 		return nil
 	}
-	return fmt.Errorf("%s printed:\n%sbut the page shows:\n%sif the change is intended, record the page again (docs/testing.md#the-manual)", c.Line, output, c.Output)
+	return fmt.Errorf("%s printed:\n%sbut the page shows:\n%sif the change is intended, record the page again (docs/internals/testing.md#the-manual)", c.Line, output, c.Output)
 }
 
 // CompareWithRelease is Compare for a page of an earlier release. A later release may add lines, columns at the end of

@@ -2,7 +2,7 @@ package offsets
 
 // ResetStatus is where a client stands towards the latest reset of a queue. Clients do not say whether they know of a
 // reset, so a reset binds the instances that were connected when it was made: only they can have an offset from before
-// it. docs/design.md has the table of statuses.
+// it. docs/internals/design.md has the table of statuses.
 type ResetStatus int
 
 const (

@@ -44,5 +44,5 @@ func TestDesignPageHasTheTable(t *testing.T) {
 		rows = append(rows, []string{r.told, r.bound, r.identified, r.followed, r.fresh, r.name, r.pulls, r.commits})
 	}
 	header := []string{"Told", "Bound", "Heartbeat", "Followed", "Fresh", "Status", "Pull from an unread offset", "Commit of an unread offset"}
-	formatpage.Generate(t, "../../../docs/design.md", header, rows)
+	formatpage.Generate(t, "../../../docs/internals/design.md", header, rows)
 }

@@ -37,7 +37,7 @@ type LightListener interface {
 type Rule struct {
 	Code             int32
 	Name             string         // for the audit log; only for a code that RocketMQ does not define
-	Class            protocol.Class // who may send it; a rule without a class serves nobody (invariant 6 of package broker; R-A1 in docs/threats.md)
+	Class            protocol.Class // who may send it; a rule without a class serves nobody (invariant 6 of package broker; R-A1 in docs/internals/threats.md)
 	Needs            Permissions    // the permissions that the client must have (permissions.go)
 	Follower         followerRule
 	ConfirmLeader    bool                   // the leader answers from what it knows, so a quorum must confirm that it leads; a proposal proves itself

@@ -1,8 +1,8 @@
 // Package histories tests combinations of features, operations and faults on a whole cluster, in virtual time.
 //
 // The nodes run raftmq broker and raftmq namesrv with the file of raftmq config init, and the operator runs the real
-// commands. Only the network, the bucket, the clocks and the time of an fsync are simulated. docs/testing.md says how
-// to run the histories.
+// commands. Only the network, the bucket, the clocks and the time of an fsync are simulated. docs/internals/testing.md
+// says how to run the histories.
 //
 // # Flow
 //

@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// facts decide whether a broker group is bootstrapped, once no node and no backup stands in the way. docs/design.md has
-// the table of verdicts.
+// facts decide whether a broker group is bootstrapped, once no node and no backup stands in the way.
+// docs/internals/design.md has the table of verdicts.
 type facts struct {
 	remembered    bool // no node knows a cluster, but a NameServer remembers one that requires a login
 	allLost       bool // the nodes have been in a cluster, and none that answers has data

@@ -68,5 +68,5 @@ func TestDesignPageHasTheTable(t *testing.T) {
 	for _, row := range verdicts {
 		rows = append(rows, []string{row.existed, row.facts, row.answer})
 	}
-	formatpage.Generate(t, "../../../../docs/design.md", []string{"Existed", "Facts", "The broker group"}, rows)
+	formatpage.Generate(t, "../../../../docs/internals/design.md", []string{"Existed", "Facts", "The broker group"}, rows)
 }
