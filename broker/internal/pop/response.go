@@ -97,16 +97,19 @@ func (h *handler) respond(b *batch, taken []*batchPart, fence int64) {
 	header.PopTime, header.Rest = fence, b.backlog
 	var body []byte
 	var suspects []int
-	count := 0
+	count, isPrefix := 0, true // whether body is the beginning of b.body, and so needs no copy
 	for i, part := range taken {
 		stored := b.body[part.from:part.to]
 		part.addReconsumeTimes(stored)
 		if part.queue.isRetry() {
 			stored = h.restoreTopic(b, part, stored, &header)
 		}
-		if len(taken) == 1 {
+		switch isPrefix = isPrefix && part.from == len(body) && !part.queue.isRetry(); {
+		case isPrefix:
+			body = b.body[:part.to:part.to]
+		case len(taken) == 1:
 			body = stored
-		} else {
+		default:
 			body = append(slices.Grow(body, max(len(b.body)-len(body), 0)), stored...)
 		}
 		for j, one := range part.Messages {

@@ -495,7 +495,7 @@ func (sc *scanner) readRun(b *batch, part *batchPart, first offset.Queue, run []
 			return !rejected[len(rejected)-1]
 		}
 	} else {
-		b.body = slices.Grow(b.body, min(sizeOf(run), lease.ResponseBytesMax)) // growing by append would copy the messages several times
+		b.makeRoom(run)
 	}
 	body, n, taken, err := b.messages.AppendWanted(b.body, part.queue.key, first, run, b.grant.Bytes(lease.ResponseBytesMax), accept)
 	b.body, b.remaining, b.bodyFull = body, b.remaining-taken, err == nil && n < len(run)
@@ -517,6 +517,16 @@ func (sc *scanner) readRun(b *batch, part *batchPart, first offset.Queue, run []
 		return n + 1, nil
 	}
 	return n, err
+}
+
+// makeRoom grows the body for the messages of run. Once a second queue has messages, the others probably have as many,
+// and growing for each would copy the messages several times.
+func (b *batch) makeRoom(run []consumequeue.Unit) {
+	size := sizeOf(run)
+	if len(b.body) > 0 && size > cap(b.body)-len(b.body) {
+		size = max(size, min(size*b.remaining/len(run), size*int(b.topic.Queues())-len(b.body)))
+	}
+	b.body = slices.Grow(b.body, max(min(size, lease.ResponseBytesMax-len(b.body)), 0))
 }
 
 // sizeOf returns the bytes that the messages of units take in the log, which is a little more than in a response.
