@@ -61,7 +61,7 @@ type interceptor struct {
 // answerUnary calls a method for the session of its client. An error becomes the status of the answer; an answer
 // without a status is a success.
 func (i *interceptor) answerUnary(ctx context.Context, req any, info *grpc.UnaryServerInfo, serve grpc.UnaryHandler) (any, error) {
-	ctx, cancel := inTime(ctx, info == sendInfo)
+	ctx, cancel := inTime(brokers.WithCredentials(ctx, brokers.CredentialsOf(ctx)), info == sendInfo) // they are parsed only once
 	defer cancel()
 	defer session.ConnectionOf(ctx).Begin().End()
 	var resp any
