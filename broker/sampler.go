@@ -37,6 +37,7 @@ type ConsumerSample struct {
 	Clients        int
 	Broadcasts     bool
 	Contradicts    bool            // its clients have inconsistent subscriptions
+	Full           bool            // its clients are gRPC push consumers that all hold as many slow jobs as they may
 	LastDeadLetter time.Time       // store time of its newest dead letter; zero if it has none
 	Topics         []TopicProgress // without retry topics
 	Retries        int64           // messages not yet consumed in its retry topics
@@ -124,6 +125,7 @@ func (s *Sampler) sampleConsumers(m *member, all []backlog.GroupSurvey) []Consum
 		}
 		c.Clients, c.Broadcasts = m.clients.Consumers.Count(g.Name)
 		c.Contradicts = c.Clients > 1 && len(m.clients.Consumers.Contradictions(g.Name)) > 0
+		c.Full = c.Clients > 0 && m.clients.Consumers.AreFull(g.Name)
 		if maySkip[g.Name] {
 			c.Skips = clients.RecentSkips(m.State, g.Name, m.wallClock.Now())
 		}
@@ -136,7 +138,7 @@ func (s *Sampler) sampleConsumers(m *member, all []backlog.GroupSurvey) []Consum
 
 // repeats reports whether c is equal to an earlier sample, and has no skips.
 func (c *ConsumerSample) repeats(o *ConsumerSample) bool {
-	sameClients := c.Clients == o.Clients && c.Broadcasts == o.Broadcasts && c.Contradicts == o.Contradicts
+	sameClients := c.Clients == o.Clients && c.Broadcasts == o.Broadcasts && c.Contradicts == o.Contradicts && c.Full == o.Full
 	sameFailures := c.Retries == o.Retries && c.OldestRetry.Equal(o.OldestRetry) && c.LastDeadLetter.Equal(o.LastDeadLetter)
 	sameProgress := c.Backlog == o.Backlog && slices.Equal(c.Topics, o.Topics)
 	noSkips := len(c.Skips) == 0 && len(o.Skips) == 0

@@ -253,7 +253,7 @@ func checkDisks(status broker.Status, recorder *history.Recorder, limits health.
 // says nothing about them.
 func consumerFacts(sample *broker.ConsumerSample, latest *history.Snapshot) health.Consumer {
 	current := latest.Consumer(sample.Name)
-	facts := health.Consumer{Name: sample.Name, Active: sample.Clients > 0 || current.Out > 0, Inconsistent: sample.Contradicts}
+	facts := health.Consumer{Name: sample.Name, Active: sample.Clients > 0 || current.Out > 0, Inconsistent: sample.Contradicts, Full: sample.Full}
 	for _, s := range sample.Skips {
 		facts.Skips = append(facts.Skips, health.Skips{Topic: s.Topic, Count: s.Count, By: s.By, For: s.For})
 	}

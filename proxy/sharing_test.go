@@ -205,6 +205,24 @@ func TestOperatorsSeeWhatAnInstanceHolds(t *testing.T) {
 	})
 }
 
+func TestBrokersKnowWhetherAllInstancesAreFull(t *testing.T) {
+	withTeam(t, false, func(int) (time.Duration, bool) { return 2 * time.Minute, true }, func(t *testing.T, w *team) {
+		check := func(when string, want bool) {
+			t.Helper()
+			pass(protocol.SilenceMax)
+			samples := broker.NewSampler(w.cluster.sim.Groups[0].Leader().Broker()).Sample().Consumers
+			if got := slices.ContainsFunc(samples, func(c broker.ConsumerSample) bool { return c.Name == "g" && c.Full }); got != want {
+				t.Errorf("%s: full is %t", when, got)
+			}
+		}
+		w.offer(consume.DefaultListeners + 5)
+		w.join(consume.DefaultListeners)
+		check("one instance and a backlog", true)
+		w.join(consume.DefaultListeners)
+		check("a second instance has taken the rest", false)
+	})
+}
+
 func TestAFullInstanceGetsNothingMoreAndIsReportedIfItFinishesNothing(t *testing.T) {
 	for _, ordered := range []bool{false, true} {
 		withTeam(t, ordered, func(int) (time.Duration, bool) { return time.Hour, true }, func(t *testing.T, w *team) {

@@ -272,7 +272,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: The consumer group may be paused. Run raftmq group lag {{ $labels.consumer_group }} to see the lag per queue. Add consumers, or find out why they are slow or fail. If gRPC push consumers have idle threads, give their number to raftmq group update {{ $labels.consumer_group }} --listeners.
+          description: The consumer group may be paused. Run raftmq group lag {{ $labels.consumer_group }} to see the lag per queue. Add consumers, or find out why they are slow or fail.
           summary: The lag of consumer group {{ $labels.consumer_group }} on topic {{ $labels.topic }} keeps growing
       - alert: RaftmqConsumerBehind
         expr: raftmq_consumer_lag_seconds{consumer_group!~"raftmq-bench(-versus-[ab])?(-[0-9]+)*"} > 900
@@ -280,7 +280,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: The consumer group may be paused. Run raftmq group lag {{ $labels.consumer_group }} to see the lag per queue. Add consumers, or find out why they are slow or fail. If gRPC push consumers have idle threads, give their number to raftmq group update {{ $labels.consumer_group }} --listeners.
+          description: The consumer group may be paused. Run raftmq group lag {{ $labels.consumer_group }} to see the lag per queue. Add consumers, or find out why they are slow or fail.
           summary: Consumer group {{ $labels.consumer_group }} lags more than 15 minutes on topic {{ $labels.topic }}
       - alert: RaftmqMessagesSkipped
         expr: raftmq_consumer_skipped_messages > 0

@@ -14,6 +14,7 @@ type Consumer struct {
 	Active         bool          // it has a connected client, or is consuming without heartbeats
 	Paused         bool          // consumption is disabled
 	Inconsistent   bool          // its clients have different subscriptions
+	Full           bool          // its clients are gRPC push consumers that all hold as many slow jobs as they may
 	Lag            int64         // without retries
 	LagAge         time.Duration // of the oldest message of Lag
 	Retries        int64         // messages that are due for a retry
@@ -62,6 +63,9 @@ func (t *Thresholds) CheckConsumer(found []Finding, group string, c *Consumer) [
 		find(ConsumerBehind, int64(c.LagAge), "lag", number(c.Lag), "seconds", number(c.LagAge/time.Second))
 	default:
 		find(RetryBacklog, c.Retries, "count", number(c.Retries), "seconds", number(c.RetryAge/time.Second))
+	}
+	if c.Full && !c.Paused && growth >= t.Growth {
+		find(ConsumersFull, growth)
 	}
 	if c.NewDeadLetters > 0 {
 		find(DeadLetters, c.NewDeadLetters, "count", number(c.NewDeadLetters), "seconds", number(t.DeadLetterWindow/time.Second))

@@ -105,6 +105,10 @@ func TestConsumers(t *testing.T) {
 		{Consumer{Active: true, Retries: 2, RetryAge: 7 * time.Minute}, nil, ""},
 		{Consumer{Active: true, Lag: 5, Retries: 1, RetryAge: time.Hour}, nil, "c has 1 message due for a retry. The oldest has waited 1 hour."},
 		{Consumer{Paused: true}, nil, ""},
+		{Consumer{Active: true, Full: true, Lag: 600}, []float64{100, 300, 600},
+			"c is falling behind: its lag grew by 500 messages in 6 minutes, to 600 messages. | " +
+				"Every gRPC push consumer of c holds as many messages as raftmq gives it, and the lag grows."},
+		{Consumer{Active: true, Full: true, Lag: 600}, []float64{600, 600, 600}, ""},
 		{Consumer{Paused: true, Lag: 5, LagAge: time.Hour, Retries: 1}, nil, "c is paused, and has a backlog of 6 messages. The oldest has waited 1 hour."},
 		{Consumer{Paused: true, Active: true, Lag: 600, LagAge: time.Minute}, []float64{100, 300, 600},
 			"c is paused, and has a backlog of 600 messages. The oldest has waited 1 minute."},

@@ -75,8 +75,7 @@ const (
 	checkVotes = "Check that {node} and a majority of the nodes run, and that they reach each other at floating.port."
 	startNode  = "Start {node}, or check its machine and network. If it is lost for good, replace it with raftmq node add and raftmq node remove {node}."
 	freeDisk   = "Free disk space, or let the consumers catch up. If you lower store.retention instead, older messages are lost, even unread ones."
-	checkGroup = "Run raftmq group lag {consumer} to see the lag per queue. Add consumers, or find out why they are slow or fail. " +
-		"If gRPC push consumers have idle threads, give their number to raftmq group update {consumer} --listeners."
+	checkGroup = "Run raftmq group lag {consumer} to see the lag per queue. Add consumers, or find out why they are slow or fail."
 )
 
 // phrases has the texts for the values of some parameters.
@@ -251,6 +250,9 @@ var (
 		"Start its consumers. If it is no longer used, delete the consumer group; its offsets, retries and dead letters are then lost.")
 	LagGrowing = rule("lag_growing", Warning, "RaftmqLagGrowing",
 		"{consumer} is falling behind: its lag grew by {growth} in {seconds}, to {lag}.", checkGroup)
+	ConsumersFull = rule("consumers_full", Warning, "",
+		"Every gRPC push consumer of {consumer} holds as many messages as raftmq gives it, and the lag grows.",
+		"If the instances have idle listener threads, give the threads of one instance to raftmq group update {consumer} --listeners. Otherwise add instances.")
 	ConsumerBehind = rule("consumer_behind", Warning, "RaftmqConsumerBehind",
 		"{consumer} is {seconds} behind, with a lag of {lag}.", checkGroup)
 	RetryBacklog = rule("retry_backlog", Warning, "RaftmqNoConsumer",

@@ -17,6 +17,8 @@ const (
 	// FieldHolderStalled in the same request is how many messages the consumer holds, if it has finished none for
 	// StallTime. The broker records an event.
 	FieldHolderStalled = "raftmq.holderStalled"
+	// FieldFull in a heartbeat says that a gRPC push consumer has slow jobs, and holds as many as it may.
+	FieldFull = "raftmq.full"
 	// FieldSuspects in the response to a pop lists the messages with which consumers have died repeatedly, by their
 	// positions in the body, from 0 and separated by commas.
 	FieldSuspects = "raftmq.suspects"

@@ -24,7 +24,7 @@ var grpcMutants = []mutant{
 	},
 	{
 		name: "grpc-no-window", what: "one push consumer takes a whole backlog",
-		file: "proxy/internal/consume/window.go", is: "w.knownListeners() + finished", becomes: "finishedMax",
+		file: "proxy/internal/consume/window.go", is: "return listeners + finished", becomes: "return finishedMax",
 		pkg: "proxy", test: "TestNoJobWaitsLongBesideAnIdleListener",
 	},
 	{

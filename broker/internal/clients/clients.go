@@ -28,6 +28,7 @@ type Client struct {
 	ClientID      string
 	Account       *users.Account // the user that the client authenticated as; nil if it did not authenticate
 	Transport     Transport
+	IsFull        bool // its last heartbeat had protocol.FieldFull
 	Language      protocol.Language
 	Version       int32
 	LastHeartbeat time.Time // of the last heartbeat
@@ -135,6 +136,9 @@ func (c *Registry) Heartbeat(ch Client, h *protocol.HeartbeatData) (changed, mus
 	var notices []notice
 	ch.lastSeen = c.clock.Now()
 	c.mu.Lock()
+	if known := c.clientLocked(ch.Conn.ID()); known != nil && known.IsFull != ch.IsFull {
+		mustReport = true
+	}
 	for i := range h.ProducerDataSet {
 		mustReport = c.produceLocked(ch, h.ProducerDataSet[i].GroupName) || mustReport
 	}

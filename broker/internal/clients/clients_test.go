@@ -133,6 +133,26 @@ func TestAClientWithTwoConnectionsIsOneConsumer(t *testing.T) {
 	})
 }
 
+func TestOtherMembersAreToldWhenAConsumerBecomesFullAndWhenThatEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTestClients()
+		a, b := newPeer(t).channel("a"), newPeer(t).channel("b")
+		c.Heartbeat(a, subscribed("g", 1, "T"))
+		c.Heartbeat(b, subscribed("g", 1, "T"))
+		for i, step := range []struct {
+			client                     Client
+			isFull, isReported, allAre bool
+		}{{a, true, true, false}, {b, true, true, true}, {b, true, false, true}, {a, false, true, false}} {
+			step.client.IsFull = step.isFull
+			_, isReported := c.Heartbeat(step.client, subscribed("g", 1, "T"))
+			_, saysFull := c.Report(step.client.Conn.ID()).Ext.Get(protocol.FieldFull)
+			if allAre := c.Consumers.AreFull("g"); isReported != step.isReported || saysFull != step.isFull || allAre != step.allAre {
+				t.Errorf("step %d: reported %t, as full %t, all are full %t", i, isReported, saysFull, allAre)
+			}
+		}
+	})
+}
+
 // What is for a client goes over the connection that it speaks on: of the other nobody may know yet that it is dead.
 func TestAClientIsAskedWhereItSpokeLast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

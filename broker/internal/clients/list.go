@@ -77,6 +77,23 @@ func (c Consumers) Count(group string) (count int, broadcasts bool) {
 	return len(g.clients), g.broadcasts()
 }
 
+// AreFull reports whether a consumer group has clients, and each is a gRPC push consumer that holds as many slow jobs
+// as it may. One connection of a client is enough to say so.
+func (c Consumers) AreFull(group string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	g := c.consumers[group]
+	if g == nil {
+		return false
+	}
+	for _, connections := range g.clients {
+		if !slices.ContainsFunc(connections, func(ch *Client) bool { return ch.IsFull }) {
+			return false
+		}
+	}
+	return len(g.clients) > 0
+}
+
 // Has reports whether anything is known of the clients of a consumer group.
 func (c Consumers) Has(group string) bool {
 	c.mu.Lock()

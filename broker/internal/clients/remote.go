@@ -52,6 +52,9 @@ func (c *Registry) Report(conn uint64) *remoting.Command {
 		data.ConsumerDataSet = append(data.ConsumerDataSet, consumer)
 	}
 	req.Ext = append(req.Ext, protocol.Field{Key: transportKey, Value: strconv.Itoa(int(ch.Transport))})
+	if ch.IsFull {
+		req.Ext = append(req.Ext, protocol.Field{Key: protocol.FieldFull, Value: "true"})
+	}
 	req.Ext, req.Body, req.Language, req.Version = rpc.WithUser(rpc.WithClient(req.Ext, ch.Conn.RemoteAddr()), ch.Account),
 		data.Encode(), ch.Language, max(math.MinInt16, min(ch.Version, math.MaxInt16))
 	return req

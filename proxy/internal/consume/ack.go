@@ -29,6 +29,7 @@ func (p *Service) AckMessage(ctx context.Context, req *pb.AckMessageRequest) (*p
 			resp.Entries[i].Status = convert.StatusOf(err)
 			continue
 		}
+		s.leases.renewals.finish(l)
 		name := l.receipt.BrokerName
 		held[name] = append(held[name], ack{l, resp.Entries[i]})
 	}

@@ -33,6 +33,7 @@ func (p *Service) changeInvisible(ctx context.Context, req *pb.ChangeInvisibleDu
 		return handle, err
 	}
 	s := Of(ctx)
+	s.leases.renewals.finish(l)
 	if strings.HasSuffix(handle, lastAttemptMark) && !req.GetSuspend() {
 		lasts = 0 // the broker then makes the dead letter
 	} else if l.liteTopic == "" || !req.GetSuspend() {

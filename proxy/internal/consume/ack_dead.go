@@ -24,5 +24,6 @@ func (p *Service) ForwardMessageToDeadLetterQueue(ctx context.Context,
 			return nil, err
 		}
 	}
+	s.leases.renewals.finish(l)
 	return &pb.ForwardMessageToDeadLetterQueueResponse{}, s.leases.acknowledge(ctx, l, true)
 }

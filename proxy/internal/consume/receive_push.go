@@ -44,60 +44,64 @@ func (r *receive) takeForPush(ctx context.Context) ([]received, error) {
 		poll = min(poll, relayedPoll)
 	}
 	until := time.Now().Add(poll)
-	for nextLook := (time.Time{}); ; nextLook = time.Now().Add(busyPause) {
-		room, isIdle, err := r.awaitRoom(ctx, nextLook, until)
+	for nextLook := (time.Time{}); ; {
+		g, err := r.awaitGrant(ctx, nextLook, until)
 		if err != nil {
 			return nil, err
 		}
-		one := *r
-		one.header.MaxMsgNums, one.header.PollTime = int32(min(room, BatchMax)), 0
-		if isIdle {
-			one.header.PollTime = max(time.Until(until).Milliseconds(), 0)
+		one, began := *r, time.Now()
+		one.header.MaxMsgNums, one.header.PollTime = int32(min(g.messages, BatchMax)), max(min(g.wait, until.Sub(began)), 0).Milliseconds()
+		if g.messages > BatchMax {
+			one.fields = protocol.Fields{{Key: protocol.FieldPrefetch, Value: strconv.Itoa(g.messages)}}
 		}
-		if room > BatchMax {
-			one.fields = protocol.Fields{{Key: protocol.FieldPrefetch, Value: strconv.Itoa(room)}}
-		}
-		began := time.Now()
 		messages, err := one.takeAnywhere(ctx)
-		held.noteBacklog(r.push.assignment, len(messages) >= min(room, BatchMax), time.Since(began))
+		held.noteBacklog(r.push.assignment, len(messages) >= min(g.messages, BatchMax), time.Since(began))
 		if kept := r.hold(messages); len(kept) > 0 {
 			return kept, nil
 		}
 		if len(messages) > 0 {
 			r.header.AttemptID = rand.Text() // a repeated attempt would get the postponed messages back at once
-		} else if err != nil || isIdle {
+		} else if err != nil || g.wait == PollMax {
 			return nil, err
 		}
 		if !time.Now().Before(until) {
 			return nil, nil
 		}
+		nextLook = time.Now().Add(busyPause)
 	}
 }
 
-// awaitRoom waits until the receive may take messages, which for a busy instance is not before nextLook.
-func (r *receive) awaitRoom(ctx context.Context, nextLook, until time.Time) (room int, isIdle bool, err error) {
+// grant is what a receive may ask a broker for.
+type grant struct {
+	messages int
+	wait     time.Duration // for the first message
+	isIdle   bool          // the instance can start the messages at once, or nearly
+}
+
+// awaitGrant waits until the receive may take messages, which for a busy instance is not before nextLook.
+func (r *receive) awaitGrant(ctx context.Context, nextLook, until time.Time) (grant, error) {
 	for {
 		now := time.Now()
-		room, isIdle, changed := r.consumer.leases.renewals.share(r.push, now)
-		if room > 0 && (isIdle || !now.Before(nextLook)) {
-			return room, isIdle, nil
+		g, changed := r.consumer.leases.renewals.share(r.push, now)
+		if g.messages > 0 && (g.isIdle || !now.Before(nextLook)) {
+			return g, nil
 		}
 		if !now.Before(until) {
-			return 0, false, errNoMessage
+			return grant{}, errNoMessage
 		}
 		pause := busyPause
-		if room > 0 {
+		if g.messages > 0 {
 			pause = nextLook.Sub(now)
 		}
 		select {
 		case <-changed:
 		case <-time.After(min(pause, until.Sub(now))):
 		case <-r.consumer.Left:
-			return 0, false, session.ErrLeft
+			return grant{}, session.ErrLeft
 		case <-r.consumer.Cluster.Stopping:
-			return 0, false, errNoMessage
+			return grant{}, errNoMessage
 		case <-ctx.Done():
-			return 0, false, ctx.Err()
+			return grant{}, ctx.Err()
 		}
 	}
 }
@@ -130,20 +134,27 @@ func (r *renewals) endReceive() {
 	r.receives--
 }
 
-// share returns how many messages a receive may take now, and whether a listener is idle for each of them. It may be
-// more once changed is closed.
+// share returns what a receive may take now. It may be more once changed is closed.
 //
 // The room is divided and not reserved, so that a broker group that is quiet or down keeps none from the others. Every
 // receive gets at least one message, and so none starves.
-func (r *renewals) share(a *pushAnswer, now time.Time) (messages int, isIdle bool, changed <-chan struct{}) {
+func (r *renewals) share(a *pushAnswer, now time.Time) (g grant, changed <-chan struct{}) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	room, isIdle := r.roomLocked(now, r.backlogged[a.assignment])
-	sharers := max(r.receives, a.brokerGroups)
-	if r.backlogged[a.assignment] {
+	hasBacklog, sharers := r.backlogged[a.assignment], max(r.receives, a.brokerGroups)
+	if hasBacklog {
 		sharers = min(sharers, len(r.backlogged))
 	}
-	return min((room+sharers-1)/sharers, a.wanted), isIdle, r.changed.next()
+	room, isIdle := r.roomLocked(now, hasBacklog)
+	g = grant{messages: min((room+sharers-1)/sharers, a.wanted), isIdle: isIdle}
+	switch {
+	case !isIdle, hasBacklog: // the room of a backlog is not shared with the other receives, so it is not kept for later
+	case room > 2*r.window.knownListeners(): // most of this room ends when its messages no longer count as just finished
+		g.wait = lookBack
+	default:
+		g.wait = PollMax
+	}
+	return g, r.changed.next()
 }
 
 // roomLocked returns the room of the instance. A receive that will wait at the broker gets only that of the idle
@@ -152,7 +163,7 @@ func (r *renewals) roomLocked(now time.Time, hasBacklog bool) (room int, isIdle 
 	w, load := &r.window, r.loadLocked(now)
 	room = w.size(now) - load
 	switch idle := w.knownListeners() - load; {
-	case room <= 0 && r.isOpaqueLocked(now) && now.Sub(r.progressed) >= max(w.jobTime(), time.Second):
+	case room <= 0 && r.isOpaqueLocked(now) && now.Sub(r.progressed) >= max(w.jobTime, time.Second):
 		return 1, false
 	case room <= 0:
 		return 0, false
@@ -174,7 +185,7 @@ func (r *renewals) isOpaqueLocked(now time.Time) bool {
 // loadLocked returns how many messages take room. Listeners start messages in the order of delivery, so of an opaque
 // instance only those after the latest finished one count.
 func (r *renewals) loadLocked(now time.Time) int {
-	load := max(len(r.held)-r.doubted, 0)
+	load := max(len(r.held)-r.finished-r.doubted, 0)
 	if r.isOpaqueLocked(now) {
 		return min(load, int(r.delivered-r.started))
 	}
@@ -196,6 +207,15 @@ func (r *renewals) noteBacklog(a assignment, isFull bool, took time.Duration) {
 		r.backlogged = map[assignment]bool{}
 	}
 	r.backlogged[a] = true
+}
+
+// isFull reports whether the number of listeners is what limits the instance: its jobs are not known to be quick, and a
+// receive has got all that it had room for.
+func (r *renewals) isFull() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	isSlow := r.window.jobTime == 0 || !r.window.isQuick()
+	return isSlow && len(r.held) > 0 && len(r.backlogged) > 0 && r.window.listeners < heldMax
 }
 
 // seenListeners remembers window.seen for each consumer group, between its bursts and its deployments.

@@ -34,7 +34,8 @@ type renewals struct {
 	active  bool                     // a goroutine renews them
 	settled map[assignment]time.Time // when the client last acknowledged or returned a message of a queue; the zero key stands for an unknown queue
 
-	doubted  int   // of held, at the last receive
+	doubted  int   // how many held messages were in doubt at the last receive
+	finished int   // how many held messages are finished
 	mostFree int32 // the largest batch size of a receive
 
 	// retriesItself is set for an instance that was told to keep the order. It tells nobody of a failure.
@@ -61,6 +62,7 @@ type renewal struct {
 	renewed  time.Time // or taken
 	number   int64     // among all that the instance has got
 	atOnce   bool      // a listener was idle for it
+	finished bool      // its listener is done, and the broker has yet to confirm the outcome
 }
 
 // assignment is a queue as a push consumer names it.
@@ -133,7 +135,7 @@ func (r *renewals) hold(a *pushAnswer, messages []received) (kept []received, po
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if first = r.held == nil; first {
-		r.held = map[lease]*renewal{}
+		r.held, r.settled = map[lease]*renewal{}, map[assignment]time.Time{}
 	}
 	a.written = time.Now()
 	if r.progressed = a.written; len(r.held) == 0 {
@@ -195,9 +197,11 @@ func (r *renewals) follow(next *pushAnswer) (lost, oversize []lease) {
 				a.arrived = PrefetchMax
 			}
 		}
-		if !of.renewable() { // a lost message must not keep others from the client
+		switch {
+		case of.finished:
+		case !of.renewable(): // a lost message must not keep others from the client
 			r.doubted++
-		} else if !isOpaque && r.startedAt.Sub(a.written) > lookBack { // less may be the order of the acknowledgements
+		case !isOpaque && r.startedAt.Sub(a.written) > lookBack: // a smaller lead may come from reordered acknowledgements
 			r.window.overtaken++
 		}
 	}
@@ -244,36 +248,22 @@ func (r *renewals) doubtAll() {
 	}
 }
 
-// settle ends the renewal of a message that the client has acknowledged or returned.
-func (r *renewals) settle(l lease) {
+// finish notes that the client has reported the outcome of a message. Its listener is free from now on, however long
+// the broker takes to store the outcome.
+func (r *renewals) finish(l lease) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.settled == nil {
-		r.settled = map[assignment]time.Time{}
-	}
-	of, now := r.held[l], time.Now()
-	r.progressed, r.busySince = now, now
-	switch {
-	case of != nil:
-		r.finishLocked(of, now)
-		delete(r.held, l)
-	case r.held == nil: // a simple consumer has no window
+	of := r.held[l]
+	if of == nil || of.finished {
 		return
-	default: // it stands for the oldest message from this proxy, because a balancer sends as many acknowledgements the other way
-		r.settled[assignment{}], r.started = now, min(r.started+1, r.delivered)
-		r.window.count(now)
 	}
-	if room, _ := r.roomLocked(now, false); room > 0 {
-		r.changed.broadcast()
-	}
-}
-
-func (r *renewals) finishLocked(of *renewal, now time.Time) {
-	a, seen := of.answer, r.window.seen
-	if r.settled[a.assignment] = now; of.number > r.started {
+	a, seen, now := of.answer, r.window.seen, time.Now()
+	of.finished = true
+	r.finished++
+	if of.number > r.started {
 		r.started, r.startedAt = of.number, a.written
 	}
-	if r.window.finish(now.Sub(a.written), of.atOnce, now); r.window.seen != seen {
+	if r.window.finish(now.Sub(a.written), of.atOnce, r.loadLocked(now), now); r.window.seen != seen {
 		a.consumer.service.listeners.note(a.group, r.window.seen)
 	}
 	if a.piecemeal {
@@ -281,6 +271,40 @@ func (r *renewals) finishLocked(of *renewal, now time.Time) {
 	} else {
 		a.arrived = PrefetchMax
 	}
+	r.progressLocked(a.assignment, now)
+}
+
+// settle ends the renewal of a message whose outcome the broker has stored.
+func (r *renewals) settle(l lease) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.held == nil || r.removeLocked(l) != nil { // a simple consumer has no window
+		return
+	}
+	// The message came through another proxy. It stands for the oldest one from this proxy, because a balancer sends as
+	// many acknowledgements the other way.
+	now := time.Now()
+	r.started = min(r.started+1, r.delivered)
+	r.window.count(now)
+	r.progressLocked(assignment{}, now)
+}
+
+// progressLocked records that a message of an assignment was finished, and wakes the receives if that has made room.
+func (r *renewals) progressLocked(a assignment, now time.Time) {
+	r.settled[a], r.progressed, r.busySince = now, now, now
+	if room, _ := r.roomLocked(now, false); room > 0 {
+		r.changed.broadcast()
+	}
+}
+
+// removeLocked removes a lease and returns its renewal, or nil if the lease is not held.
+func (r *renewals) removeLocked(l lease) *renewal {
+	of := r.held[l]
+	if of != nil && of.finished {
+		r.finished--
+	}
+	delete(r.held, l)
+	return of
 }
 
 // stall returns for how long the client has held messages and finished none.
@@ -295,9 +319,8 @@ func (r *renewals) release(leases ...lease) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, l := range leases {
-		if of := r.held[l]; of != nil {
+		if of := r.removeLocked(l); of != nil {
 			r.started = max(r.started, of.number)
-			delete(r.held, l)
 			r.changed.broadcast()
 		}
 	}

@@ -52,6 +52,9 @@ func (s *consumer) Identify(req *remoting.Command) *remoting.Command { return s.
 // Held implements session.Consumer.
 func (s *consumer) Held() int { return s.leases.renewals.count() }
 
+// IsFull implements session.Consumer.
+func (s *consumer) IsFull() bool { return s.leases.renewals.isFull() }
+
 // StreamEnded implements session.Consumer.
 func (s *consumer) StreamEnded() { s.leases.renewals.doubtAll() }
 

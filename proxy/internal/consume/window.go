@@ -5,9 +5,9 @@ import "time"
 const (
 	// DefaultListeners is how many messages the push consumers for Java, Go and Python process at a time by default.
 	DefaultListeners = 20
-	// lookBack is for how long a finished message counts as just finished. Shorter jobs are quick.
+	// lookBack is for how long a finished message counts as just finished. A job that takes less is quick.
 	lookBack = 250 * time.Millisecond
-	// finishedMax bounds that count. So many messages fill the cache of every stock client.
+	// finishedMax bounds the messages that count as just finished. So many fill the cache of every stock client.
 	finishedMax = 8192
 )
 
@@ -15,43 +15,46 @@ const (
 // would wait in its cache, where no other instance can get them.
 //
 // Clients do not tell how many listeners they have. Unless the consumer group has that setting, it is measured: slow
-// jobs that finish within less than the time of one job have run side by side. So have those that a later message
-// has overtaken. For slow jobs, "just" stretches to most of one job's time, and an instance that is seen to have more
-// listeners than the default gets twice as many messages as it has been seen to work on.
+// jobs that finish within less than the time of one job have run side by side, and so have those that a later message
+// has overtaken. For slow jobs, "just" stretches to most of one job's time. An instance that shows more listeners than
+// the default may hold twice as many messages, so that it can show still more.
+//
+// A pause of the client looks like many slow jobs, and a window that is too large makes every job look slow. So only a
+// message that started at once raises jobTime, and once messages have waited, a busy instance is judged by its present
+// count and not by its highest.
 //
 // The zero value is ready. It is not safe for concurrent use.
 type window struct {
-	listeners int       // the setting; 0 if there is none
-	seen      int       // the most slow jobs that have run side by side; 0 if that is no more than the default explains
-	raised    time.Time // when seen last rose
-	overtaken int       // the held messages that a later one has overtaken, so that listeners are working on them
+	listeners int  // the setting; 0 if there is none
+	seen      int  // how many jobs have run side by side; 0 if the default number of listeners explains them
+	overtaken int  // how many held messages a later one has overtaken, so that listeners are working on them
+	hasWaited bool // messages have waited for a listener, so the window need not grow quickly
 
-	finished []time.Time // those that count as just finished, the oldest first
-	// Moving averages of the time from delivery to finish: of the messages that started at once, and of all.
-	atOnce, overall time.Duration
-	fetchTime       time.Duration // a moving average too; a few milliseconds, unless brokers are far away or overloaded
+	finished  []time.Time   // when each message that counts as just finished did so, the oldest first
+	heldTime  time.Duration // a moving average of the time from delivery to finish
+	jobTime   time.Duration // the same without the wait for a listener; 0 if unknown
+	fetchTime time.Duration // a moving average of the time that a broker takes to hand over messages of a backlog
 }
 
-// jobTime returns how long a listener takes for a message, or 0 if none has been finished.
-func (w *window) jobTime() time.Duration { return min(w.atOnce, w.overall) }
+func (w *window) isQuick() bool { return w.jobTime <= lookBack }
 
-func (w *window) isQuick() bool { return w.jobTime() <= lookBack }
-
-// finish records that a listener is done with a message that was delivered took ago.
-func (w *window) finish(took time.Duration, startedAtOnce bool, now time.Time) {
+// finish records that a listener is done with a message that was delivered took ago. load is how many other messages
+// the instance has not finished.
+func (w *window) finish(took time.Duration, startedAtOnce bool, load int, now time.Time) {
 	w.count(now)
-	if w.overall = average(w.overall, took); startedAtOnce {
-		w.atOnce = average(w.atOnce, took)
+	if w.heldTime = average(w.heldTime, took); startedAtOnce {
+		w.jobTime = average(w.jobTime, took)
+	} else if w.overtaken == 0 { // of uneven jobs the short ones finish first, so their times say little
+		w.jobTime = min(w.jobTime, w.heldTime)
+		w.hasWaited = w.hasWaited || w.heldTime > w.jobTime*5/4
 	}
-	sideBySide := len(w.finished)
-	if w.horizon() >= w.jobTime() || sideBySide <= DefaultListeners*5/4 { // uneven jobs make the count vary
-		sideBySide = 0
+	sideBySide := 0
+	if w.horizon() < w.jobTime && len(w.finished) > DefaultListeners*5/4 { // uneven jobs make the count vary
+		sideBySide = len(w.finished)
 	}
-	switch messagesWait := w.overall > 3*w.atOnce; {
-	case w.isQuick(), messagesWait: // it was a pause that looked like many slow jobs, or another deployment has fewer listeners
+	// An instance with too little work shows fewer listeners than it has, so its number is kept for the next burst.
+	if sideBySide > w.seen || w.isQuick() || (w.hasWaited && load > w.seen) {
 		w.seen = sideBySide
-	case sideBySide > w.seen:
-		w.seen, w.raised = sideBySide, now
 	}
 }
 
@@ -70,13 +73,14 @@ func (w *window) count(now time.Time) {
 	w.finished = append(w.finished, now)
 }
 
-// horizon returns how long ago "just" may be.
+// horizon returns for how long a finished message counts as just finished. That exceeds two fetches, because new room
+// waits for the fetch that is under way and then for its own.
 func (w *window) horizon() time.Duration {
-	least := lookBack + 2*w.fetchTime // room waits for the fetch that is under way, and then for its own
+	least := max(lookBack, 3*w.fetchTime)
 	if w.listeners > 0 {
 		return least
 	}
-	return max(least, w.jobTime()*3/4)
+	return max(least, w.jobTime*3/4)
 }
 
 // noteFetch records how long a broker group took to hand over messages of a backlog.
@@ -100,19 +104,17 @@ func (w *window) knownListeners() int {
 	if w.listeners > 0 {
 		return w.listeners
 	}
-	return max(DefaultListeners, w.seen, w.overtaken)
+	return max(DefaultListeners, w.seen, w.overtaken+1)
 }
 
 // size returns how many messages the instance may hold.
 func (w *window) size(now time.Time) int {
-	finished := w.justFinished(now)
+	listeners, finished := w.knownListeners(), w.justFinished(now)
 	switch {
-	case w.listeners == 0 && w.overtaken >= DefaultListeners && w.overtaken > w.seen:
-		return 2*w.overtaken + finished
-	case w.listeners > 0 || w.seen == 0:
-		return w.knownListeners() + finished
-	case now.Sub(w.raised) <= w.horizon(): // it has not shown a limit yet
-		return 2*w.seen + finished
+	case w.listeners > 0 || listeners == DefaultListeners:
+		return listeners + finished
+	case w.hasWaited && w.seen > w.overtaken:
+		return 2 * listeners
 	}
-	return 2 * w.seen
+	return 2*listeners + finished
 }

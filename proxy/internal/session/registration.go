@@ -208,6 +208,9 @@ func (g *registration) sendHeartbeat(ctx context.Context, topics []string, body 
 		told.Go(func() {
 			req := brokers.Command(protocol.CodeHeartBeat, brokers.NoHeader{}, body)
 			req.Ext = append(req.Ext, protocol.Field{Key: protocol.FieldConfirmsChecks, Value: "true"})
+			if g.session.Consumer.IsFull() {
+				req.Ext = append(req.Ext, protocol.Field{Key: protocol.FieldFull, Value: "true"})
+			}
 			if _, err := g.session.Brokers.InvokeIdempotent(ctx, broker, req); err != nil {
 				g.session.Cluster.Logger.Debug("client heartbeat not forwarded to broker", "broker", broker, "clientId", g.session.ID, "error", err)
 			}

@@ -48,6 +48,8 @@ type Consumer interface {
 	Identify(*remoting.Command) *remoting.Command
 	// Held returns how many messages the client holds as a push consumer.
 	Held() int
+	// IsFull reports whether the client is a push consumer with slow jobs that holds as many messages as it may.
+	IsFull() bool
 	// StreamEnded is called when a telemetry stream of the client has ended.
 	StreamEnded()
 	// Abandon is called before a session ends whose client has not said good-bye.
