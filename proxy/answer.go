@@ -38,7 +38,7 @@ var answers = func() map[string]protoreflect.MessageType {
 	return all
 }()
 
-// failure is the answer of a method that failed.
+// failure returns the answer of a method that has failed with err.
 func failure(method string, err error) proto.Message {
 	answer := answers[method].New()
 	setStatus(answer, convert.StatusOf(err))
@@ -119,7 +119,7 @@ func streamError(err error) error {
 	return status.Error(codes.Internal, err.Error())
 }
 
-// guard makes an error of a panic, so that it ends one request only.
+// guard turns a panic into an error, so that it ends only one request.
 func (i *interceptor) guard(method string, serve func() (any, error)) (resp any, err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
@@ -138,8 +138,8 @@ type sessionStream struct {
 
 func (s *sessionStream) Context() context.Context { return s.ctx }
 
-// inTime returns a context that ends early enough for an answer to arrive before the client gives up. That of a send
-// ends a little earlier, so that the client is told that nobody knows what became of its message.
+// inTime returns a context that ends early enough for an answer to arrive before the client gives up. The context of a
+// send ends a little earlier, so that the client learns that the outcome is unknown.
 func inTime(ctx context.Context, isSend bool) (context.Context, context.CancelFunc) {
 	left := brokers.RequestTimeout
 	if deadline, ok := ctx.Deadline(); ok {

@@ -16,8 +16,8 @@ import (
 // sendAttempts is how often a producer tries to send a message.
 const sendAttempts = 3
 
-// complete registers a client, and returns its settings with what the server has to say. What the client said comes
-// back as it was: some take it over.
+// complete registers a client, and returns its settings with the values of the server. The values of the client are
+// returned unchanged, because some clients replace their settings with the answer.
 //
 // Source: GrpcClientSettingsManager.
 func (p *Proxy) complete(ctx context.Context, s *session.Session, settings *pb.Settings) *pb.Settings {
@@ -34,8 +34,8 @@ func (p *Proxy) complete(ctx context.Context, s *session.Session, settings *pb.S
 	return settings
 }
 
-// Heartbeat keeps a client known to its brokers. One whose settings went to another proxy, or to this one before it was
-// started again, is known by its group.
+// Heartbeat keeps a client registered with its brokers. If this proxy has not had the settings of the client, the
+// heartbeat names its consumer group.
 //
 // Source: ClientActivity#heartbeat. Difference: clients without settings are no error.
 func (p *Proxy) Heartbeat(ctx context.Context, req *pb.HeartbeatRequest) (*pb.HeartbeatResponse, error) {
@@ -59,7 +59,7 @@ func (p *Proxy) Heartbeat(ctx context.Context, req *pb.HeartbeatRequest) (*pb.He
 	return &pb.HeartbeatResponse{}, mismatch
 }
 
-// NotifyClientTermination is the good-bye of a client.
+// NotifyClientTermination ends the session of a client that shuts down.
 func (p *Proxy) NotifyClientTermination(ctx context.Context, req *pb.NotifyClientTerminationRequest) (*pb.NotifyClientTerminationResponse, error) {
 	consume.Of(ctx).ShutDown(ctx, req.GetGroup().GetName())
 	p.sessions.End(ctx, session.Of(ctx))

@@ -3,8 +3,8 @@
 //
 // # What it is not
 //
-// It stores nothing, and nothing that it holds has to survive: messages, leases and transactions are the brokers'. It
-// knows no broker's code; a member in the same process is reached by a connection in memory.
+// It stores nothing, and none of its state has to survive a restart: the brokers keep messages, leases and
+// transactions. It imports no broker code, and reaches a member in the same process through a connection in memory.
 //
 // # Flow
 //

@@ -59,17 +59,17 @@ func (p *Proxy) SyncLiteSubscription(ctx context.Context, req *pb.SyncLiteSubscr
 	return p.consumers.SyncLiteSubscription(ctx, req)
 }
 
-// UpdateOffset stores how far a consumer group is in a queue.
+// UpdateOffset stores the offset of a consumer group in a queue.
 func (p *Proxy) UpdateOffset(ctx context.Context, req *pb.UpdateOffsetRequest) (*pb.UpdateOffsetResponse, error) {
 	return p.consumers.UpdateOffset(ctx, req)
 }
 
-// GetOffset returns how far a consumer group is in a queue.
+// GetOffset returns the offset of a consumer group in a queue.
 func (p *Proxy) GetOffset(ctx context.Context, req *pb.GetOffsetRequest) (*pb.GetOffsetResponse, error) {
 	return p.consumers.GetOffset(ctx, req)
 }
 
-// QueryOffset returns the offset of the first message, of the next one, or of that at a time.
+// QueryOffset returns the offset of the first message of a queue, of its next message, or of the message at a time.
 func (p *Proxy) QueryOffset(ctx context.Context, req *pb.QueryOffsetRequest) (*pb.QueryOffsetResponse, error) {
 	return p.consumers.QueryOffset(ctx, req)
 }

@@ -18,7 +18,7 @@ var (
 // Metrics are all metrics of a Proxy.
 func Metrics() []metric.Info { return []metric.Info{metricRequests, metricClients} }
 
-// register makes the metrics. Without a registry they count into nothing.
+// register creates the metrics, and adds them to registry unless that is nil.
 func (i *interceptor) register(registry prometheus.Registerer) error {
 	i.requests = prometheus.NewCounterVec(prometheus.CounterOpts{Name: metricRequests.Name, Help: metricRequests.Help}, metricRequests.Labels)
 	if registry == nil {

@@ -26,19 +26,19 @@ type Proxy struct {
 	sessions    *session.Table
 	producers   *produce.Service
 	consumers   *consume.Service
-	sends       *memory.Budget // for those that have no answer yet
+	sends       *memory.Budget // for the sends that have no answer yet
 	interceptor interceptor
 	server      *grpc.Server
 }
 
 const (
-	// requestMin is the least that a request may have: some clients send bodies that a broker then refuses with a reason.
-	// gRPC fails a larger request, and only that one.
+	// requestMin is the lowest limit for the size of a request, so that a body that is too large usually gets a status
+	// that says so. gRPC fails a request above the limit, and only that request.
 	requestMin = 16 << 20
-	// requestRoom is for all but the body of a message.
+	// requestRoom is what a request may have in addition to the largest body.
 	requestRoom = 1 << 20
-	// streamsMax is how many requests of a connection may be under way, as on a port of RocketMQ 4: more wait in the
-	// client. A consumer has one for each of its queues, and each ends after pollMax.
+	// streamsMax is how many requests of a connection may be under way, as on a port of RocketMQ 4. Further requests
+	// wait in the client.
 	streamsMax = 4096
 	// readBufferBytes is what each connection keeps for reading, also while it is idle. It holds one TLS record, the most
 	// that a read with TLS returns.
@@ -47,8 +47,8 @@ const (
 	// it writes.
 	writeBufferBytes = 128 << 10
 	// The HTTP/2 flow control windows are fixed, because gRPC otherwise estimates them with a ping after nearly every
-	// request of a client that sends one at a time. That of a connection is the largest that the estimate reaches. That of
-	// a stream is extended for a larger message as soon as its length is read.
+	// request of a client that sends one at a time. The window of a connection is the largest that the estimate
+	// reaches. The window of a stream is extended for a larger message as soon as its length is read.
 	connectionWindowBytes = 16 << 20
 	streamWindowBytes     = 1 << 20
 	// stopMax bounds how long the stop waits for what is under way. Then connections are closed, and clients repeat their
@@ -132,7 +132,8 @@ func (p *Proxy) Run(ctx context.Context) error {
 	return err
 }
 
-// stop lets requests under way end. Telemetry streams have no end of their own: stopping ends them.
+// stop waits for the requests that are under way, for at most stopMax. It ends the telemetry streams, which would
+// otherwise stay open.
 func (p *Proxy) stop() {
 	close(p.cluster.Stopping)
 	hurry := time.AfterFunc(stopMax, p.server.Stop)

@@ -18,10 +18,10 @@ import (
 )
 
 const (
-	// RetryPause is between two attempts of one request.
+	// RetryPause is the pause between two attempts of one request.
 	RetryPause = 20 * time.Millisecond
-	// DoubtsMax is how often a request is sent again that may have been executed: stock producers make three attempts.
-	// Then the client gets the error.
+	// DoubtsMax is how often a request whose outcome is unknown is sent again, before the client gets the error. Stock
+	// producers also make three attempts.
 	DoubtsMax = 2
 	// FieldsUsual is how many header fields most requests have at most. Room for them is allocated at once.
 	FieldsUsual = 10
@@ -66,14 +66,14 @@ func (b *Client) Disconnect() {
 	b.sends.Disconnect()
 }
 
-// Invoke sends a request to the leader of a broker group and waits for the answer. While the group has no leader it
-// tries again until ctx ends. An answer with a code other than success or one of ok is a *client.ResponseError. The
-// request has no effect if that says so; after another error it may have been executed.
+// Invoke sends a request to the leader of a broker group and waits for the answer. While the broker group has no
+// leader, it tries again until ctx ends. An answer whose code is neither success nor one of ok becomes a
+// *client.ResponseError. EffectOf tells whether a failed request may have been executed.
 func (b *Client) Invoke(ctx context.Context, broker string, req *remoting.Command, ok ...int32) (*remoting.Command, error) {
 	return b.Retry(ctx, nil, broker, 0, func() *remoting.Command { return req }, ok)
 }
 
-// InvokeIdempotent is invoke for a request that is safe to execute twice: it is also retried after an unknown outcome.
+// InvokeIdempotent is Invoke for a request that is safe to execute twice. It also retries after an unknown outcome.
 func (b *Client) InvokeIdempotent(ctx context.Context, broker string, req *remoting.Command, ok ...int32) (*remoting.Command, error) {
 	return b.Retry(ctx, nil, broker, DoubtsMax, func() *remoting.Command { return req }, ok)
 }
@@ -151,6 +151,7 @@ const (
 	Doubtful               // it may have been executed
 )
 
+// EffectOf classifies the error of a request to a broker.
 func EffectOf(err error) effect {
 	var answer *client.ResponseError
 	switch {
@@ -202,7 +203,7 @@ func (c *clientConn) RemoteAddr() net.Addr {
 	return c.from
 }
 
-// Reaches reports whether a broker group answers at all. One that does may just be slow.
+// Reaches reports whether a broker group answers a ping, which tells a slow broker group from one that is down.
 func (b *Client) Reaches(ctx context.Context, broker string) bool {
 	_, err := b.attempt(ctx, broker, 0, ping, nil)
 	return err == nil

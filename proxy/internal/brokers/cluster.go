@@ -15,7 +15,7 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// Options say how to reach a cluster. Each field is that of proxy.Options.
+// Options say how to reach a cluster. The fields are described in proxy.Options.
 type Options struct {
 	NameServers        []string
 	CurrentNameServers func() []string
@@ -48,7 +48,7 @@ type Cluster struct {
 	dial      func(ctx context.Context, addr string) (net.Conn, error)
 }
 
-// NewCluster starts nothing.
+// NewCluster returns a Cluster without opening a connection. The caller must close it.
 func NewCluster(o Options) (*Cluster, error) {
 	lookups := client.Options{NameServers: o.NameServers, CurrentNameServers: o.CurrentNameServers, Dial: o.Dial, Logger: o.Logger}
 	if len(o.NameServers) > 1 {
@@ -80,8 +80,8 @@ func (c *Cluster) IsStopping() bool {
 	}
 }
 
-// Close closes the connections that no client owns, and waits for all work. The caller must have closed those of its
-// clients, or have that under way in Serving.
+// Close closes the shared connections, and waits for Serving. The caller must have closed every Client, or be closing
+// it in Serving.
 func (c *Cluster) Close() {
 	c.own.Close()
 	c.Serving.Wait()
@@ -131,7 +131,7 @@ func typesOf(attribute string) []pb.MessageType {
 	return EveryType
 }
 
-// askGroup asks a broker how a consumer group consumes. All brokers know the same.
+// askGroup asks any broker group for the settings of a consumer group, which are the same in all of them.
 func (c *Cluster) askGroup(ctx context.Context, group string) (protocol.SubscriptionGroupConfig, error) {
 	config := protocol.DefaultSubscriptionGroupConfig(group)
 	broker, err := c.directory.any(ctx)

@@ -18,8 +18,8 @@ type Credentials protocol.Fields
 // Signature=HEX.
 const scheme = "MQv2-HMAC-SHA1 "
 
-// CredentialsOf reads the headers of a request, nil if it has none. What is wrong in them is the broker's to refuse, if
-// it asks for them at all.
+// CredentialsOf returns the credentials in the headers of a request, or nil if it has none. It does not validate them,
+// because only a broker knows whether authentication is on.
 func CredentialsOf(ctx context.Context) Credentials {
 	if c, ok := ctx.Value(credentialsKey{}).(Credentials); ok {
 		return c
@@ -54,8 +54,8 @@ func WithCredentials(ctx context.Context, c Credentials) context.Context {
 	return context.WithValue(ctx, credentialsKey{}, c)
 }
 
-// Credentials are those of ctx or, for what the session does without a request, those with which the client was
-// admitted last.
+// Credentials returns the credentials of the request in ctx. For work without a request, it returns the credentials
+// that a broker has last accepted.
 func (b *Client) Credentials(ctx context.Context) Credentials {
 	if c := CredentialsOf(ctx); c != nil {
 		return c
@@ -72,7 +72,7 @@ type admission struct {
 	Broker      string
 }
 
-// Key is equal for equal credentials.
+// Key returns a map key that is equal for equal credentials.
 func (c Credentials) Key() string {
 	var key strings.Builder
 	for _, f := range c {
@@ -87,7 +87,7 @@ func (c Credentials) User() string {
 	return name
 }
 
-// sign returns req with the proof.
+// sign returns a copy of req with the credentials, or req itself if there are none.
 func (c Credentials) sign(req *remoting.Command) *remoting.Command {
 	if c == nil {
 		return req

@@ -15,7 +15,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 )
 
-// errNoBroker: no NameServer knows a member of the broker group.
+// errNoBroker means that no NameServer knows a member of the broker group.
 var errNoBroker = errors.New("broker is not registered at the NameServer")
 
 // directoryPause is how long an address is trusted after a look-up, even if requests to it fail. A later failure, or a
@@ -38,9 +38,9 @@ func newDirectory(c *client.Client, members map[string]func(context.Context, net
 	return &directory{client: c, members: members, failed: failed}
 }
 
-// address is where a request to a broker group goes; attempt counts those before. A member in this process is asked
-// first, and then in turn with the leader that the NameServer knows: it forwards what is the leader's, unless it stops
-// or starts.
+// address returns where an attempt, counted from 0, sends a request for a broker group. A member in this process is
+// asked first, because it forwards requests to the leader. It cannot do so while it starts or stops, so every second
+// attempt goes to the leader that the NameServers name.
 func (d *directory) address(ctx context.Context, name string, attempt int) (string, error) {
 	if d.members[name] != nil && attempt%2 == 0 && (d.failed == nil || !d.failed(name)) {
 		return memberPrefix + name, nil
@@ -107,7 +107,8 @@ func (d *directory) knownNames() []string {
 	return names
 }
 
-// known is the address that the NameServers gave. After a failure it counts only if it is new.
+// known returns the cached address of a broker group. After a failure, it does so only if the address has just been
+// looked up.
 func (d *directory) known(name string, failed bool) (addr string, ok bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

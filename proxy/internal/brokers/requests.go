@@ -12,13 +12,14 @@ import (
 )
 
 const (
-	// RequestTimeout is for requests without a deadline.
+	// RequestTimeout is the time limit of a request that has no deadline.
 	RequestTimeout = 3 * time.Second
-	// AnswerTime is what an answer has for its way to the client, at most a tenth of all.
+	// AnswerTime is the time that is left for an answer to reach the client, but at most a tenth of the timeout of its
+	// request.
 	AnswerTime = 300 * time.Millisecond
 )
 
-// Command is a request to a broker.
+// Command returns a request to a broker.
 func Command(code int32, header protocol.Header, body []byte) *remoting.Command {
 	return &remoting.Command{Code: code, Ext: header.AppendFields(make(protocol.Fields, 0, FieldsUsual)), Body: body}
 }
@@ -40,7 +41,7 @@ func WithFields(req *remoting.Command, more ...protocol.Field) *remoting.Command
 var ping = Command(protocol.CodeCheckClientConfig, NoHeader{},
 	protocol.CheckClientRequest{SubscriptionData: protocol.SubscriptionData{ExpressionType: "TAG", SubString: "*"}}.Encode())
 
-// Header is the first value of a header of a request.
+// Header returns the first value of a header of the gRPC request in ctx, or "".
 func Header(ctx context.Context, name string) string {
 	if values := metadata.ValueFromIncomingContext(ctx, name); len(values) > 0 {
 		return values[0]
@@ -48,7 +49,8 @@ func Header(ctx context.Context, name string) string {
 	return ""
 }
 
-// ShareOf gives half of the time that is left to each but the last who gets some.
+// ShareOf returns the context for the next of several steps, of which left remain. Each step but the last gets half of
+// the remaining time.
 func ShareOf(ctx context.Context, left int) (context.Context, context.CancelFunc) {
 	deadline, ok := ctx.Deadline()
 	if left == 1 || !ok {

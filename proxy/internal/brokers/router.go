@@ -24,7 +24,8 @@ type Router struct {
 	Client *client.Client
 }
 
-// RouteFor is the route of a topic for a client that has dialled endpoints.
+// RouteFor validates a route request, and returns the route of its topic. It checks a cached route that is older than
+// RouteAge.
 func (rt *Router) RouteFor(ctx context.Context, topic *pb.Resource, endpoints *pb.Endpoints) (*client.Route, error) {
 	if err := convert.CheckTopic(topic); err != nil {
 		return nil, err
@@ -110,7 +111,7 @@ func HasRemark(err error, remark string) bool {
 // TopicQueuesMax limits the queues of an automatically created topic, as with stock producers of RocketMQ 4.
 const TopicQueuesMax = 4
 
-// BrokersOf are the broker groups that have one of the topics.
+// BrokersOf returns the sorted names of the broker groups that have one of the topics.
 func (rt *Router) BrokersOf(ctx context.Context, topics []string) []string {
 	brokers := map[string]bool{}
 	for _, topic := range topics {

@@ -16,16 +16,16 @@ const (
 	// SettingsMax bounds how many topics and how many groups are remembered. The least recently used is dropped, and asked
 	// for again when it is needed.
 	SettingsMax = 8192
-	// settingsAge is the age at which they are asked for again.
+	// settingsAge is the age at which cached settings are fetched again.
 	settingsAge = 10 * time.Second
-	// SettingsTime bounds how long a request waits for them.
+	// SettingsTime bounds how long a request waits for settings.
 	SettingsTime = time.Second
-	// StartTime bounds how long a client that starts waits for them. Those for Java wait for 3 s.
+	// StartTime bounds how long a starting client waits for its settings. The Java client gives up after 3 s.
 	StartTime = 2500 * time.Millisecond
 )
 
-// settings remembers what brokers say of topics, or of groups. It never fails: while nobody answers, the last answer
-// counts, or the default.
+// settings caches the settings of topics or of consumer groups. A look-up never fails: while no broker answers, it
+// returns the last answer, or else the default.
 type settings[V any] struct {
 	ask     func(ctx context.Context, name string) (V, error)
 	unknown V
@@ -40,6 +40,7 @@ type setting[V any] struct {
 	asked time.Time
 }
 
+// NewSettings returns an empty cache that fetches settings with ask. unknown is the default.
 func NewSettings[V any](unknown V, ask func(ctx context.Context, name string) (V, error)) *settings[V] {
 	known, err := simplelru.NewLRU(SettingsMax, nil)
 	if err != nil {
@@ -58,8 +59,8 @@ func (s *settings[V]) Of(ctx context.Context, name string) V {
 	return value
 }
 
-// Cached is of for a caller that must not wait: it returns the last answer, and refreshes an old one in the background.
-// It waits only for the first answer.
+// Cached is Of for a caller that must not wait. It returns the last answer, and refreshes an old one in the background.
+// It waits only if there is no answer yet.
 func (s *settings[V]) Cached(ctx context.Context, name string) V {
 	last, ok := s.last(name)
 	if !ok {
@@ -74,7 +75,7 @@ func (s *settings[V]) Cached(ctx context.Context, name string) V {
 }
 
 // Sure returns the settings of name for a client that starts. The client keeps them until it ends, so they come from a
-// broker that was asked after the call began. It waits for an election; only if no broker answers within startTime does
+// broker that was asked after the call began. It waits for an election; only if no broker answers within StartTime does
 // the last answer count.
 func (s *settings[V]) Sure(ctx context.Context, name string) V {
 	ctx, cancel := context.WithTimeout(ctx, StartTime)
@@ -94,7 +95,7 @@ func (s *settings[V]) Sure(ctx context.Context, name string) V {
 	}
 }
 
-// renew asks a broker. With an error comes the last answer.
+// renew fetches the settings from a broker. If that fails, it returns the last answer and the error.
 func (s *settings[V]) renew(ctx context.Context, name string, last setting[V]) (V, error) {
 	asked := s.asking.DoChan(CredentialsOf(ctx).Key()+name, func() (any, error) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), SettingsTime) // for all who wait
@@ -103,7 +104,7 @@ func (s *settings[V]) renew(ctx context.Context, name string, last setting[V]) (
 		if err != nil {
 			value = last.value
 		}
-		if !client.IsCode(err, protocol.NoPermission) { // who may not ask has nothing to say to the others
+		if !client.IsCode(err, protocol.NoPermission) { // one client's refusal must not fill the cache of all
 			s.remember(name, value)
 		}
 		return value, err

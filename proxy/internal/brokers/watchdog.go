@@ -18,7 +18,7 @@ const (
 )
 
 // watchdogs end the requests that wait for a dead, frozen or isolated member of another process. Its connections stay
-// open, so a long poll would notice nothing for pollMax. A member is given up only if it does not answer a ping or
+// open, so a long poll would notice nothing for PollMax. A member is given up only if it does not answer a ping or
 // knows no leader, and the NameServers name another one for its broker group: one that is just slow keeps its requests.
 // The zero value is ready.
 type watchdogs struct {

@@ -10,8 +10,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// AckMessage notes that messages are done. One that was acknowledged before is a success; for one that somebody else
-// has taken since, the handle is invalid.
+// AckMessage acknowledges messages. Repeating an acknowledgement succeeds. The handle of a message that another
+// consumer has received since is invalid.
 func (p *Service) AckMessage(ctx context.Context, req *pb.AckMessageRequest) (*pb.AckMessageResponse, error) {
 	if err := checkConsumer(req.Group, req.Topic); err != nil {
 		return nil, err
@@ -56,7 +56,7 @@ func (k *leaseKeeper) sendAck(ctx context.Context, l lease, dead bool) error {
 	return leaseError(err)
 }
 
-// overall is the status that all entries have, or that they differ.
+// overall returns the status that all entries have, or MULTIPLE_RESULTS if they differ.
 func overall(entries []*pb.AckMessageResultEntry) *pb.Status {
 	first := entries[0].Status
 	for _, e := range entries {

@@ -11,9 +11,9 @@ import (
 	"github.com/raftmq/raftmq/proxy/internal/convert"
 )
 
-// ChangeInvisibleDuration changes how long a message is its client's: that is how push consumers say that they failed,
-// and when they want it again. An answer always has a receipt: Go's simple consumer keeps what it finds there, also
-// after a failure.
+// ChangeInvisibleDuration changes the invisibility timeout of a message. Push consumers use it to report a failure and
+// to ask for the retry delay. Every answer has a receipt handle, because the Go simple consumer takes it over even
+// after an error.
 func (p *Service) ChangeInvisibleDuration(ctx context.Context, req *pb.ChangeInvisibleDurationRequest) (*pb.ChangeInvisibleDurationResponse, error) {
 	handle, err := p.changeInvisible(ctx, req)
 	return &pb.ChangeInvisibleDurationResponse{Status: convert.StatusOf(err), ReceiptHandle: handle}, nil
@@ -48,10 +48,10 @@ func (p *Service) changeInvisible(ctx context.Context, req *pb.ChangeInvisibleDu
 	return l.handle(), nil
 }
 
-// retryDelay is how long a message has to stay away from a push consumer for Node that could not consume it, and 0 for
-// others: they ask for the time themselves. That client takes the seconds of the group's policy for milliseconds
-// (v1.0.8, ExponentialBackoffRetryPolicy.ts, getNextAttemptDelay), and a message would be a dead letter within a
-// second. An ordered consumer group keeps those short delays, for which its message groups have always waited.
+// retryDelay returns the least retry delay for a message that has failed in a push consumer for Node, and 0 for other
+// clients, which ask for the right delay. The Node client takes the seconds of the retry policy for milliseconds
+// (v1.0.8, ExponentialBackoffRetryPolicy.ts, getNextAttemptDelay), so a message would become a dead letter within a
+// second. An ordered consumer group keeps those short delays, as in earlier releases.
 func (k *leaseKeeper) retryDelay(ctx context.Context, l lease) time.Duration {
 	delivery := k.renewals.deliveryOf(l)
 	if delivery == 0 || !k.consumer.isNode(nil) {

@@ -6,8 +6,8 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 )
 
-// ForwardMessageToDeadLetterQueue is how push consumers of ordered groups give a message up. The message is there once,
-// however often they ask.
+// ForwardMessageToDeadLetterQueue makes a message a dead letter, for a push consumer that retries by itself. Repeating
+// the request makes no second dead letter.
 func (p *Service) ForwardMessageToDeadLetterQueue(ctx context.Context,
 	req *pb.ForwardMessageToDeadLetterQueueRequest) (*pb.ForwardMessageToDeadLetterQueueResponse, error) {
 	if err := checkConsumer(req.Group, req.Topic); err != nil {

@@ -1,7 +1,6 @@
 package consume
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"strconv"
@@ -21,28 +20,27 @@ type instance struct {
 	consumer    *consumer
 	hasShutDown atomic.Bool
 
-	mu      sync.Mutex
-	joined  map[string]time.Time     // by topic
-	recalls map[string]*recollection // by topic
+	mu    sync.Mutex
+	joins map[string]*topicJoin // by topic
 }
 
-// recollection is one run of recall.
-type recollection struct {
-	began atomic.Bool
-	done  chan struct{}
+// topicJoin is the beginning of an instance's subscription to a topic.
+type topicJoin struct {
+	at       time.Time // when this session first saw it, unless a broker knows an earlier time; guarded by instance.mu
+	recalled sync.Once
 }
 
-// joinedAt returns when this session first saw the client ask for a topic.
-func (in *instance) joinedAt(topic string) time.Time {
+// joinOf returns the join of a topic. A topic that is new to the session is joined now.
+func (in *instance) joinOf(topic string) *topicJoin {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if in.joined == nil {
-		in.joined = map[string]time.Time{}
+	if in.joins == nil {
+		in.joins = map[string]*topicJoin{}
 	}
-	if in.joined[topic].IsZero() {
-		in.joined[topic] = time.Now()
+	if in.joins[topic] == nil {
+		in.joins[topic] = &topicJoin{at: time.Now()}
 	}
-	return in.joined[topic]
+	return in.joins[topic]
 }
 
 // recall asks the brokers, once, when the client joined a topic that is broadcast to it. That may have been through
@@ -52,16 +50,7 @@ func (in *instance) recall(ctx context.Context, group, topic string) {
 	if !topicattr.Broadcasts(s.Cluster.Groups.Cached(ctx, group).Attributes) {
 		return
 	}
-	in.joinedAt(topic)
-	in.mu.Lock()
-	if in.recalls == nil {
-		in.recalls = map[string]*recollection{}
-	}
-	once := cmp.Or(in.recalls[topic], &recollection{done: make(chan struct{})})
-	in.recalls[topic] = once
-	in.mu.Unlock()
-	if !once.began.Swap(true) {
-		defer close(once.done)
+	in.joinOf(topic).recalled.Do(func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), brokers.SettingsTime)
 		defer cancel()
 		names, _ := s.Cluster.Routes.Readable(ctx, topic, "") // its receives report the error
@@ -70,9 +59,7 @@ func (in *instance) recall(ctx context.Context, group, topic string) {
 			all.Go(func() { in.recallFrom(ctx, broker, group, topic) })
 		}
 		all.Wait()
-		return
-	}
-	<-once.done
+	})
 }
 
 func (in *instance) recallFrom(ctx context.Context, broker, group, topic string) {
@@ -83,10 +70,11 @@ func (in *instance) recallFrom(ctx context.Context, broker, group, topic string)
 	}
 	text, _ := resp.Ext.Get(protocol.FieldJoined)
 	millis, err := strconv.ParseInt(text, 10, 64)
+	join := in.joinOf(topic)
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if stored := time.UnixMilli(millis); err == nil && stored.Before(in.joined[topic]) {
-		in.joined[topic] = stored
+	if stored := time.UnixMilli(millis); err == nil && stored.Before(join.at) {
+		join.at = stored
 	}
 }
 
@@ -95,12 +83,11 @@ func (in *instance) noteSubscriptions() {
 	subscribed := map[string]bool{}
 	for _, s := range in.consumer.Registration.Subscriptions() {
 		subscribed[s.Topic] = true
-		in.joinedAt(s.Topic)
+		in.joinOf(s.Topic)
 	}
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	maps.DeleteFunc(in.joined, func(topic string, _ time.Time) bool { return !subscribed[topic] })
-	maps.DeleteFunc(in.recalls, func(topic string, _ *recollection) bool { return !subscribed[topic] })
+	maps.DeleteFunc(in.joins, func(topic string, _ *topicJoin) bool { return !subscribed[topic] })
 }
 
 // identify returns req, or a copy with protocol.FieldInstance and its companions if they belong there.
@@ -109,7 +96,10 @@ func (in *instance) identify(req *remoting.Command) *remoting.Command {
 	switch req.Code {
 	case protocol.CodePopMessage, protocol.CodeNotification:
 		topic, _ := req.Ext.Get("topic")
-		joined := in.joinedAt(topic)
+		join := in.joinOf(topic)
+		in.mu.Lock()
+		joined := join.at
+		in.mu.Unlock()
 		return brokers.WithFields(req, id, protocol.Field{Key: protocol.FieldJoined, Value: strconv.FormatInt(joined.UnixMilli(), 10)},
 			protocol.Field{Key: protocol.FieldJoinedAgo, Value: strconv.FormatInt(time.Since(joined).Milliseconds(), 10)})
 	case protocol.CodeAckMessage, protocol.CodeBatchAckMessage, protocol.CodeChangeMessageInvisibleTime, protocol.CodePollingInfo:

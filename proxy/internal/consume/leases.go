@@ -48,8 +48,8 @@ func (l lease) handle() string {
 	return l.receipt.String() + liteHandleMark + l.liteTopic
 }
 
-// leaseOf reads a handle, beside which the request may name a lite topic. A handle that is not ours will never be:
-// clients try again after any other code.
+// leaseOf parses a receipt handle. named is the lite topic in the request, if any. Every error has the code
+// INVALID_RECEIPT_HANDLE, because clients repeat the request after any other code.
 func leaseOf(group, topic *pb.Resource, handle, named string) (lease, error) {
 	handle, liteTopic, _ := strings.Cut(handle, liteHandleMark)
 	if named != "" && named != liteTopic {
@@ -112,8 +112,8 @@ func (k *leaseKeeper) nextPopTime(l lease) int64 {
 	return l.receipt.PopTime + 2 + int64(xxhash.Sum64String(k.consumer.ID+l.receipt.String())%spread)
 }
 
-// leaseError has clients forget the handle of a message that is not theirs, or of a queue that is not there: they try
-// again after any other code.
+// leaseError gives the code INVALID_RECEIPT_HANDLE to the refusal of a lease that has ended or whose queue is gone.
+// Clients would repeat the request after any other code.
 func leaseError(err error) error {
 	if client.IsCode(err, protocol.NoMessage, protocol.MessageIllegal) {
 		return convert.Refuse(pb.Code_INVALID_RECEIPT_HANDLE, "%v", err)
@@ -121,13 +121,8 @@ func leaseError(err error) error {
 	return err
 }
 
-const (
-	// giveBackMax bounds how long messages are given back. Those that are left come back when their leases end.
-	giveBackMax = 3 * time.Second
-	// leasesAtOnce is how many leases are changed side by side; brokers make one entry of their log from many. The others
-	// wait their turn.
-	leasesAtOnce = 64
-)
+// leasesAtOnce is how many leases are changed side by side. Brokers store many such changes in one log entry.
+const leasesAtOnce = 64
 
 // giveBack makes messages visible at once without counting the delivery. Receipts stay valid until another consumer
 // receives the message.
@@ -138,12 +133,13 @@ func (k *leaseKeeper) giveBack(leases []lease) {
 // failDelivery is giveBack for a delivery that counts, so that a message that always fails becomes a dead letter.
 func (k *leaseKeeper) failDelivery(leases []lease) { k.endLeases(leases, leaseChange{keeps: true}) }
 
+// endLeases stops renewing leases, and changes them. A lease that cannot be changed in time runs out by itself.
 func (k *leaseKeeper) endLeases(leases []lease, c leaseChange) {
 	if len(leases) == 0 {
 		return
 	}
 	k.renewals.release(leases...)
-	ctx, cancel := context.WithTimeout(context.Background(), giveBackMax)
+	ctx, cancel := context.WithTimeout(context.Background(), brokers.RequestTimeout)
 	defer cancel()
 	k.changeAll(ctx, leases, c, func(l lease, err error) {
 		if err != nil {

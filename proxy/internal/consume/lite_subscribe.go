@@ -320,7 +320,7 @@ func (c *liteConsumer) turnAt(broker string) *semaphore.Weighted {
 }
 
 // note records a full sync that is about to be sent, or a partial change that has been made. Partial changes are kept
-// for recentTime to three times that, provided that another change follows.
+// for RecentTime to three times that, provided that another change follows.
 func (c *liteConsumer) note(change *protocol.LiteSubscription) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

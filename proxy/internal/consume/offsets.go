@@ -12,9 +12,9 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// RocketMQ's schema has these methods, and its own proxy does not serve them.
+// RocketMQ's schema has the methods for offsets and pulls, but its own proxy does not serve them.
 
-// UpdateOffset stores how far a group is in a queue.
+// UpdateOffset stores the offset of a consumer group in a queue.
 func (p *Service) UpdateOffset(ctx context.Context, req *pb.UpdateOffsetRequest) (*pb.UpdateOffsetResponse, error) {
 	if err := checkConsumer(req.Group, req.GetMessageQueue().GetTopic()); err != nil {
 		return nil, err
@@ -37,7 +37,7 @@ func (p *Service) UpdateOffset(ctx context.Context, req *pb.UpdateOffsetRequest)
 	return &pb.UpdateOffsetResponse{}, err
 }
 
-// GetOffset returns how far a group is in a queue.
+// GetOffset returns the offset of a consumer group in a queue.
 func (p *Service) GetOffset(ctx context.Context, req *pb.GetOffsetRequest) (*pb.GetOffsetResponse, error) {
 	if err := checkConsumer(req.Group, req.GetMessageQueue().GetTopic()); err != nil {
 		return nil, err

@@ -40,8 +40,8 @@ func (p *Service) PullMessage(req *pb.PullMessageRequest, stream pb.MessagingSer
 	return p.queues.pull(ctx, q, &h, stream)
 }
 
-// pull asks again while the broker sends its client on: to the leader, or past messages that the filter does not let
-// through.
+// pull repeats its request while the broker redirects it to the leader, or has passed only messages that the filter
+// rejects.
 func (qr *queueReader) pull(ctx context.Context, q *pb.MessageQueue, h *protocol.PullMessageHeader, stream pb.MessagingService_PullMessageServer) error {
 	for {
 		resp, err := qr.askQueue(ctx, q, protocol.CodePullMessage, h, protocol.PullNotFound, protocol.PullRetryImmediately, protocol.PullOffsetMoved)
@@ -69,7 +69,7 @@ func (qr *queueReader) pull(ctx context.Context, q *pb.MessageQueue, h *protocol
 	}
 }
 
-// writePulled answers with a status, the messages of a broker's answer, and where to go on.
+// writePulled writes a status, the pulled messages and the offset of the next pull.
 func writePulled(stream pb.MessagingService_PullMessageServer, verdict error, resp *remoting.Command, next int64) error {
 	elements := []*pb.PullMessageResponse{{Content: &pb.PullMessageResponse_Status{Status: convert.StatusOf(verdict)}}}
 	if resp != nil {

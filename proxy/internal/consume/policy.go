@@ -16,14 +16,10 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-const (
-	// pollTimeout is for push consumers.
-	pollTimeout = 20 * time.Second
-	// pushBatchSize exceeds the cache of a push consumer, so that it asks for what is free there; see isWholeCache.
-	pushBatchSize = 4096
-)
+// pushBatchSize exceeds the cache of a push consumer, so that it asks for what is free there; see isWholeCache.
+const pushBatchSize = 4096
 
-// Complete registers a consumer that has sent its settings, and adds to them what its consumer group says.
+// Complete registers a consumer that has sent its settings, and adds the settings of its consumer group to them.
 func (s *consumer) Complete(ctx context.Context, settings *pb.Settings) {
 	s.instance.noteSubscriptions()
 	joining, cancel := context.WithTimeout(ctx, brokers.StartTime)
@@ -36,7 +32,7 @@ func (s *consumer) Complete(ctx context.Context, settings *pb.Settings) {
 		subscription.Fifo = proto.Bool(group.ConsumeMessageOrderly && s.keepsOrderItself(&group))
 		subscription.ReceiveBatchSize = proto.Int32(pushBatchSize)
 	}
-	subscription.LongPollingTimeout = durationpb.New(pollTimeout)
+	subscription.LongPollingTimeout = durationpb.New(PollMax)
 	if session.IsLite(settings.GetClientType()) { // most clients refuse to subscribe without both
 		subscription.LiteSubscriptionQuota = proto.Int32(int32(topicattr.LiteGroupOf(group.Attributes).Quota))
 		subscription.MaxLiteTopicSize = proto.Int32(topicattr.LiteNameBytesMax)
@@ -96,6 +92,7 @@ func retryPolicy(group *protocol.SubscriptionGroupConfig, onlyExponential bool) 
 // defaultDelays are those of RocketMQ's delay levels, ms.
 var defaultDelays, _ = message.ParseDelayLevels(message.DefaultDelayLevels)
 
+// Exponential returns the strategy of a retry policy whose delays grow from initial to most.
 func Exponential(initial, most time.Duration, multiplier float32) *pb.RetryPolicy_ExponentialBackoff {
 	return &pb.RetryPolicy_ExponentialBackoff{ExponentialBackoff: &pb.ExponentialBackoff{
 		Initial: durationpb.New(initial), Max: durationpb.New(most), Multiplier: multiplier,

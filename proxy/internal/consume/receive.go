@@ -17,7 +17,7 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// errNoMessage is no failure to a client: it asks again.
+// errNoMessage answers a receive that has found no message. Clients then ask again.
 var errNoMessage = convert.Refuse(pb.Code_MESSAGE_NOT_FOUND, "no new message")
 
 // ElementMax is gRPC's default limit for one element of a stream, which the clients for C#, Node and Rust keep. They
@@ -115,7 +115,7 @@ func (r *receive) answer(stream pb.MessagingService_ReceiveMessageServer, messag
 	return err
 }
 
-// isOversize reports whether m exceeds elementMax. Only a large body is worth the exact count: properties have at most
+// isOversize reports whether m exceeds ElementMax. Only a large body is worth the exact count: properties have at most
 // 32 KiB.
 func isOversize(m received) bool {
 	return len(m.message.Body) > ElementMax/2 && proto.Size(messageElement(m)) > ElementMax
@@ -125,7 +125,7 @@ func isOversize(m received) bool {
 // C++ does: ReceiveMessageStreamReader::OnDone ignores the status of the stream. The others discard them.
 func (s *consumer) keepsPartialAnswers() bool { return s.Language == protocol.CPP }
 
-// limitsElements reports whether the client is known to refuse elements above elementMax.
+// limitsElements reports whether the client is known to refuse elements above ElementMax.
 func (s *consumer) limitsElements() bool {
 	return s.Language == protocol.DotNet || s.Language == protocol.Rust || s.isNode(nil)
 }

@@ -148,7 +148,7 @@ func (r *receive) notification(ctx context.Context) <-chan singleflight.Result {
 	return r.consumer.notifications.DoChan(key, func() (any, error) { return r.awaitMessage(ctx) })
 }
 
-// awaitMessage reports true when the broker group has a message for the consumer group, or false after pollMax.
+// awaitMessage reports true when the broker group has a message for the consumer group, or false after PollMax.
 func (r *receive) awaitMessage(ctx context.Context) (bool, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), PollMax+brokers.RequestTimeout)
 	defer cancel()

@@ -27,7 +27,7 @@ type nextPriority struct {
 	level  int32
 }
 
-// silentGroups holds the names of the broker groups that did not tell their next priority within turnMax. Receives do
+// silentGroups holds the names of the broker groups that did not tell their next priority within TurnMax. Receives do
 // not wait for them until they have answered again, so a broker group that is down does not slow every receive.
 type silentGroups struct{ names sync.Map }
 

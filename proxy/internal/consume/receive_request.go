@@ -16,11 +16,11 @@ import (
 )
 
 const (
-	// BatchMax is the most messages of one answer. The others are left for the next receive.
+	// BatchMax is the most messages in one answer to a simple consumer.
 	BatchMax = 32
-	// PrefetchMax is the same for a push consumer whose window has room for more, because its listeners are quick.
+	// PrefetchMax is the most messages in one answer to a push consumer.
 	PrefetchMax = protocol.PrefetchMax
-	// prefetchBytesMax ends an answer that already has batchMax messages. Brokers count only the compressed bytes.
+	// prefetchBytesMax ends an answer that already has BatchMax messages. Brokers count only the compressed bytes.
 	prefetchBytesMax = 8 << 20
 	// PollMax is the longest wait for messages. Then the answer is empty, and the client asks again.
 	PollMax = 20 * time.Second
@@ -149,8 +149,8 @@ func checkInvisible(lease, least time.Duration) error {
 	return nil
 }
 
-// pollTime is how long a broker may wait for messages, and when the answer has to leave. By default the poll lasts as
-// long as the client's deadline allows.
+// pollTime returns how long a broker may wait for messages, and when the answer has to leave. By default the poll lasts
+// as long as the deadline of the client allows.
 func pollTime(ctx context.Context, wanted *durationpb.Duration) (poll time.Duration, answerBy time.Time) {
 	now, poll := time.Now(), PollMax
 	if wanted != nil {
@@ -165,7 +165,7 @@ func pollTime(ctx context.Context, wanted *durationpb.Duration) (poll time.Durat
 	return min(poll, max(left-2*margin, 0)), deadline.Add(-margin)
 }
 
-// filterOf returns a filter as brokers read it. They say what is wrong with the expression itself.
+// filterOf returns a filter in the form that brokers read. Brokers validate the expression.
 func filterOf(f *pb.FilterExpression) (kind, expression string, err error) {
 	switch f.GetType() {
 	case pb.FilterType_FILTER_TYPE_UNSPECIFIED, pb.FilterType_TAG:

@@ -31,8 +31,8 @@ func leasesOf(messages []received) []lease {
 	return leases
 }
 
-// take asks the broker for messages and waits until ctx ends. A broker cannot be told that nobody waits any more: what
-// it sends then is given back.
+// take asks the broker for messages, and waits until ctx ends. A pop cannot be cancelled, so messages that arrive later
+// are given back.
 func (r *receive) take(ctx context.Context) ([]received, error) {
 	type answer struct {
 		messages []received
@@ -77,7 +77,7 @@ func (r *receive) pop(wanted context.Context) ([]received, error) {
 	return r.decode(resp)
 }
 
-// request asks a broker to wait for what is left of the time: after that it would take messages for nobody.
+// request returns the pop for the next attempt. It waits no longer than the client does.
 func (r *receive) request() *remoting.Command {
 	h := r.header
 	h.PollTime = max(min(h.PollTime, time.Until(r.answerBy).Milliseconds()), 0)
@@ -128,7 +128,7 @@ func markSuspects(all []received, resp *remoting.Command) []received {
 	return all
 }
 
-// messagesOf decodes the messages that an answer has one after the other.
+// messagesOf decodes the messages in the body of an answer.
 func messagesOf(resp *remoting.Command) (messages []message.Message, err error) {
 	for body := resp.Body; len(body) > 0; {
 		m, size, err := message.DecodeStored(body)

@@ -114,7 +114,7 @@ func (k *leaseKeeper) reportDeath(delay time.Duration) {
 // stopping, the leases are renewed one last time. A sidecar stops after its application, and knows better.
 func (k *leaseKeeper) abandon() {
 	if k.consumer.Liveness.HasExited(k.renewals.consumerGroups()) {
-		k.reportDeath(giveBackMax) // by then its connections are closed, so its own long polls cannot take the messages
+		k.reportDeath(session.LeaveMax) // by then its connections are closed, so its own long polls cannot take the messages
 	}
 	last := k.renewals.which((*renewal).wantsRenewal)
 	if k.renewals.release(k.renewals.all()...); !k.consumer.Cluster.IsStopping() {

@@ -9,7 +9,7 @@ import (
 )
 
 // heldMax is how many messages a push consumer may hold; the caches of stock clients end at a few thousand. Further
-// receives are refused until the consumer acknowledges some, or renewMax has passed for them.
+// receives are refused until the consumer acknowledges some, or RenewMax has passed for them.
 const heldMax = 100_000
 
 // askAgainMax is how soon a push consumer repeats a receive that has failed. Stock clients pause for a second.
@@ -24,7 +24,7 @@ const askAgainMax = 2 * time.Second
 //     the same queue on the same connection: a push consumer has one receive at a time for each queue.
 //   - It is in doubt if its connection or a telemetry stream ends before that, or if the next receive shows signs of a
 //     failure (see follow). Its leases then run out, unless the client proves in time that it has the messages.
-//   - A relay (see connectionHistory.isRelay) ends connections and idle streams as a matter of course. Behind one, an
+//   - A relay (see IsRelay in package session) ends connections and idle streams as a matter of course. Behind one, an
 //     answer is in doubt only if the client behaves as after a failure, or if a receive beside it is cancelled.
 //   - It is lost if the client repeats the attempt, or says later that its cache is empty. If another proxy gets the
 //     repeated attempt, the broker ends the leases.
@@ -86,7 +86,7 @@ type pushAnswer struct {
 	connection   *session.Connection
 	deadline     time.Time // the client's; zero if it has none
 	written      time.Time
-	oversize     bool // it is one message above elementMax
+	oversize     bool // it is one message above ElementMax
 	unreadable   bool // and the client is known to refuse those
 	piecemeal    bool // the client keeps the messages that arrived before a stream broke
 
@@ -326,7 +326,7 @@ func (r *renewals) release(leases ...lease) {
 	}
 }
 
-// which returns the leases that are chosen.
+// which returns the leases for which chosen is true.
 func (r *renewals) which(chosen func(*renewal) bool) (leases []lease) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -349,8 +349,8 @@ func (r *renewals) consumerGroups() map[string]string {
 	return groups
 }
 
-// ofMessage returns the lease of a message whose client names only its id. If it was delivered twice, that is the later
-// one. It finds none if different messages have that id, as those of two containers can.
+// ofMessage returns the lease of a message by its id. If the message was delivered twice, it returns the later lease.
+// It finds none if different messages have that id, as the messages of two containers can.
 func (r *renewals) ofMessage(group, topic, id string) (newest lease, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -369,7 +369,7 @@ func (r *renewals) ofMessage(group, topic, id string) (newest lease, ok bool) {
 	return newest, ok
 }
 
-// deliveryOf is the number of the delivery under a lease, 0 if it is not one of a push consumer.
+// deliveryOf returns the delivery attempt of a lease, from 1, or 0 if no push consumer holds the lease here.
 func (r *renewals) deliveryOf(l lease) int32 {
 	r.mu.Lock()
 	defer r.mu.Unlock()

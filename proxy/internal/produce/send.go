@@ -70,7 +70,7 @@ func (p *Service) checkSend(ctx context.Context, messages []*pb.Message) error {
 	return nil
 }
 
-// storedCodes are the answers to a message that is stored.
+// storedCodes are the response codes other than success that also mean that a message is stored.
 var storedCodes = []int32{protocol.FlushDiskTimeout, protocol.SlaveNotAvailable, protocol.FlushSlaveTimeout}
 
 // sendID returns what, together with the message id, tells the attempts of one call from other calls. Every SDK makes
@@ -123,7 +123,7 @@ func (p *Service) send(ctx context.Context, s *session.Session, route *client.Ro
 // isOutdated reports whether a broker has refused a message because its queue was chosen by an old layout.
 func isOutdated(err error) bool { return brokers.HasRemark(err, topicattr.RemarkOutdated) }
 
-// store sends a message to the broker that it belongs to, or to one after the other until one can take it.
+// store sends a message to the broker group of its key. Without a key, it tries the broker groups in turn.
 func (p *Service) store(ctx context.Context, s *session.Session, route *client.Route, m *pb.Message, id string,
 	h *protocol.SendMessageHeader) (broker string, resp *remoting.Command, err error) {
 	if m.SystemProperties.GetLiteTopic() != "" {
@@ -163,7 +163,7 @@ func (p *Service) store(ctx context.Context, s *session.Session, route *client.R
 	return "", nil, err
 }
 
-// sendHeader is all of a message but its body, for a broker.
+// sendHeader returns the header with which a message is sent to a broker.
 func sendHeader(m *pb.Message) protocol.SendMessageHeader {
 	system, topic := m.SystemProperties, m.Topic.Name
 	h := protocol.SendMessageHeader{

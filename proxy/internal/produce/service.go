@@ -12,7 +12,7 @@ type Service struct {
 	spread  spread
 }
 
-// New returns the service of a proxy. limits returns those in force.
+// New returns the service of a proxy. limits returns the limits that are currently in force.
 func New(cluster *brokers.Cluster, limits func() convert.Limits) *Service {
 	return &Service{cluster: cluster, limits: limits}
 }

@@ -15,11 +15,10 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// avoidTime is how long a broker group that took no message comes last. It is still tried when the others fail, and
-// first again afterwards.
+// avoidTime is how long a broker group that has failed a send is tried only after the others.
 const avoidTime = time.Second
 
-// target is where a message may go: a queue of a broker group, or any for anyQueue.
+// target is where a message may go: a queue of a broker group, or any for AnyQueue.
 type target struct {
 	broker string
 	queue  int32
@@ -32,7 +31,7 @@ type spread struct {
 	avoided map[string]time.Time // until when, by broker group
 }
 
-// targets are the places where a message may be stored, the best first.
+// targets returns the places where a message may be stored, the best first.
 func (s *spread) targets(route *client.Route, id string, key client.Key) ([]target, error) {
 	if q, ok := route.QueueOf(key); ok {
 		return []target{{q.Broker, q.ID}}, nil
@@ -64,7 +63,7 @@ func (s *spread) failed(broker string) {
 	s.avoided[broker] = time.Now().Add(avoidTime)
 }
 
-// putLast moves the avoided to the end.
+// putLast moves the broker groups that have failed within avoidTime to the end.
 func (s *spread) putLast(names []target) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -72,16 +71,8 @@ func (s *spread) putLast(names []target) {
 		return
 	}
 	now := time.Now()
-	slices.SortStableFunc(names, func(a, b target) int {
-		return boolInt(s.avoided[a.broker].After(now)) - boolInt(s.avoided[b.broker].After(now))
-	})
-}
-
-func boolInt(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
+	rank := func(t target) int { return max(s.avoided[t.broker].Compare(now), 0) }
+	slices.SortStableFunc(names, func(a, b target) int { return rank(a) - rank(b) })
 }
 
 // joinKeys returns keys in their stored form, separated by spaces.

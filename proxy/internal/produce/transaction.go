@@ -20,7 +20,7 @@ func transactionID(broker string, stored *protocol.SendMessageResponseHeader) (s
 	return session.Half{Broker: broker, Offset: stored.QueueOffset, Position: int64(position)}.String(), err
 }
 
-// EndTransaction commits or rolls back. Saying it twice does no harm.
+// EndTransaction commits or rolls back a transaction. The request is safe to repeat.
 //
 // Source: EndTransactionActivity. Difference: the answer comes when the transaction has ended.
 func (p *Service) EndTransaction(ctx context.Context, req *pb.EndTransactionRequest) (*pb.EndTransactionResponse, error) {

@@ -27,7 +27,7 @@ type Connection struct {
 	multiplexed atomic.Bool  // it has carried several requests at once
 }
 
-// Begin counts a request until end is called. It returns c.
+// Begin counts a request until End is called. It returns c, which may be nil.
 func (c *Connection) Begin() *Connection {
 	if c != nil && c.requests.Add(1) > 1 {
 		c.multiplexed.Store(true)
@@ -35,6 +35,7 @@ func (c *Connection) Begin() *Connection {
 	return c
 }
 
+// End ends the request that Begin counted.
 func (c *Connection) End() {
 	if c != nil {
 		c.requests.Add(-1)
@@ -69,6 +70,7 @@ func ConnectionOf(ctx context.Context) *Connection {
 	return c
 }
 
+// IsClosed reports whether the connection has ended.
 func (c *Connection) IsClosed() bool { return c != nil && c.closed.Load() }
 
 // Close is called by gRPC when the connection has ended, whichever side ended it.

@@ -69,8 +69,8 @@ func (s *Session) needsNoBrokers() bool {
 	return s.uses.Load() == 0 && s.Silence() > SessionScan && !isListed
 }
 
-// Pin counts as a use of a session that is already in use, until unpin is called.
+// Pin adds a use to a session that is already in use, until Unpin is called.
 func (s *Session) Pin() { s.uses.Add(1) }
 
-// Unpin ends the use that pin began.
+// Unpin ends the use that Pin began.
 func (s *Session) Unpin() { s.table.Release(s) }

@@ -13,7 +13,7 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// A consumer is live if any proxy has had a request from it within silenceMax, on whichever connection. Each proxy
+// A consumer is live if any proxy has had a request from it within SilenceMax, on whichever connection. Each proxy
 // withdraws a consumer that has been silent for longer from all its broker groups, so their consumer lists have exactly
 // the live instances. Leases are renewed while an instance is listed, and its filter stays in force.
 
@@ -67,7 +67,7 @@ func (l *liveness) noteDisconnect() {
 	}
 }
 
-// absence is how long nothing has been heard of the client, neither here nor through another proxy.
+// absence returns how long the client has been silent, both here and at other proxies.
 func (l *liveness) absence() time.Duration {
 	return min(l.session.Silence(), l.since(&l.seenElsewhere))
 }
@@ -140,9 +140,9 @@ func aboutSilentClient(req *remoting.Command) *remoting.Command {
 	return req
 }
 
-// IsDead reports whether a silent consumer is live at no other proxy either. It asks the broker groups of the leases
-// that it holds, which are the keys of held, beside the consumer groups. Without any answer the result is false. A
-// client that was listed gets silenceMax to appear again: it may have lost that proxy too.
+// IsDead reports whether a silent consumer is live at no other proxy either. held maps the broker groups to ask to the
+// consumer group. If none answers, the result is false. A client that was listed gets SilenceMax to appear again,
+// because it may have lost that proxy too.
 func (l *liveness) IsDead(held map[string]string) bool {
 	return l.lookElsewhere(held) && l.absence() > SilenceMax
 }

@@ -30,7 +30,7 @@ type questions struct {
 	pending map[string]func(*pb.TelemetryCommand)
 }
 
-// ask returns the nonce of a new question. Its answer goes to done, or nil when time is over.
+// ask returns the nonce of a new question. done is called with the answer, or with nil after questionTime.
 func (q *questions) ask(done func(*pb.TelemetryCommand)) string {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -114,8 +114,8 @@ func (t *telemetryRelay) runningInfo(r *remoting.Request) {
 	}
 }
 
-// properties are those that RocketMQ's tools read. They end with an error where the start is missing, and hand messages
-// only to consumers that are called passive.
+// properties returns the properties that the tools of RocketMQ read. The tools fail without a start time, and hand
+// messages only to consumers of the passive type.
 func (g *registration) properties() map[string]string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -153,7 +153,7 @@ type consumed struct {
 	SpentTime  int64  `json:"spentTimeMills"`
 }
 
-// consumeDirectly has the client consume one message, and says what it made of it.
+// consumeDirectly has the client consume one message, and answers with the result.
 func (t *telemetryRelay) consumeDirectly(r *remoting.Request) {
 	m, _, err := message.DecodeStored(r.Body)
 	if err != nil {

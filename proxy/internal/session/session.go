@@ -21,12 +21,13 @@ import (
 )
 
 const (
-	// SessionExpiry is how long a client may be silent, as a broker's clients may. A client that returns gets a
-	// new session.
+	// SessionExpiry is how long a client may be silent before its session ends, as for the clients of a broker. A
+	// client that returns later gets a new session.
 	SessionExpiry = 120 * time.Second
 	// SessionScan is how often silent clients are looked for.
 	SessionScan = 5 * time.Second
-	// LeaveMax bounds what is done for a client that has gone. The end of its connections and leases does the rest.
+	// LeaveMax bounds the clean-up after a client has gone. Brokers do the rest when its connections close and its
+	// leases end.
 	LeaveMax = 3 * time.Second
 	// ClientIDMax is the longest id in bytes; a longer one is refused.
 	ClientIDMax = 1024
@@ -79,7 +80,7 @@ type Session struct {
 	declaredType atomic.Int32 // the pb.ClientType of its settings or heartbeats
 
 	Left  chan struct{}  // closed when it has ended
-	polls sync.WaitGroup // requests for messages that brokers have; none begins after hasLeft
+	polls sync.WaitGroup // the calls of Poll; none begins once hasLeft is set
 
 	mu      sync.Mutex
 	atEnd   []func(ctx context.Context)
@@ -107,19 +108,19 @@ func (t *Table) newSession(ctx context.Context, id sessionID) *Session {
 // arrived.
 func (s *Session) ClientType() pb.ClientType { return pb.ClientType(s.declaredType.Load()) }
 
-// heard notes a request.
+// heard records that the client has sent a request.
 func (s *Session) heard() {
 	s.seen.Store(int64(time.Since(s.came)))
 	s.Liveness.told.Store(int32(present))
 }
 
-// Silence is how long ago the last request was.
+// Silence returns the time since the last request of the client.
 func (s *Session) Silence() time.Duration { return time.Since(s.came) - time.Duration(s.seen.Load()) }
 
 func (s *Session) expired() bool { return s.Liveness.absence() > SessionExpiry }
 
-// WhenLeaving has do called when the client has said good-bye or is silent, while its brokers can still be asked. It is
-// called at once if that has been.
+// WhenLeaving registers a function that is called when the session ends, while its connections to brokers are still
+// open. If the session has already ended, the function is called at once.
 func (s *Session) WhenLeaving(do func(ctx context.Context)) {
 	s.mu.Lock()
 	left := s.hasLeft
@@ -141,7 +142,8 @@ func (s *Session) HasEnded() bool {
 	return s.hasLeft
 }
 
-// Poll runs a request for messages. It may outlast the client's, and the client.
+// Poll runs a request for messages on a goroutine of its own. The connections to brokers stay open until it returns,
+// even if the session ends. It returns ErrLeft if the session has already ended.
 func (s *Session) Poll(ask func()) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -155,7 +157,7 @@ func (s *Session) Poll(ask func()) error {
 // ErrLeft ends a request whose session has ended.
 var ErrLeft = convert.Refuse(pb.Code_PROXY_TIMEOUT, "the client has said good-bye, or was silent for long")
 
-// leave ends the session: what others wanted done is done, then its connections close.
+// leave ends the session. It calls the functions of WhenLeaving, unregisters the client, and closes the connections.
 func (s *Session) leave(ctx context.Context) {
 	s.mu.Lock()
 	todo := s.atEnd
@@ -174,7 +176,7 @@ func (s *Session) leave(ctx context.Context) {
 	s.Cluster.Serving.Go(s.close)
 }
 
-// close closes the connections when no broker has a request for messages any more: what is sent for one has to be given
+// close closes the connections to brokers once no poll is under way, so that messages that arrive late can be given
 // back.
 func (s *Session) close() {
 	polled := make(chan struct{})
@@ -299,7 +301,7 @@ func (t *Table) Count() int {
 	return len(t.byID)
 }
 
-// remove takes a session out, and reports false if that has been.
+// remove takes a session out of the table, and reports false if it was already removed.
 func (t *Table) remove(s *Session) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -349,7 +351,7 @@ func (t *Table) endAll(ctx context.Context, chosen func(*Session) bool) {
 	})
 }
 
-// each calls do for the sessions that are chosen, side by side, and waits for it.
+// each calls do concurrently for the sessions for which chosen is true, and waits for the calls.
 func (t *Table) each(chosen func(*Session) bool, do func(*Session)) {
 	var all sync.WaitGroup
 	t.mu.RLock()
@@ -372,5 +374,5 @@ func NewContext(ctx context.Context, s *Session) context.Context {
 	return context.WithValue(ctx, sessionKey{}, s)
 }
 
-// Of is the session of the client whose request a method serves.
+// Of returns the session in the context of a request.
 func Of(ctx context.Context) *Session { return ctx.Value(sessionKey{}).(*Session) }

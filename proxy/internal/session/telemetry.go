@@ -71,8 +71,8 @@ func (l *telemetryStream) abandon() {
 	}
 }
 
-// ServeTelemetry tells client and brokers of each other for as long as the client lives: it sends its settings and
-// gets them completed, and is asked what brokers want to know.
+// ServeTelemetry serves a telemetry stream until the client or the session ends. It answers the settings of the client,
+// and relays the requests that brokers have for it.
 //
 // Source: ClientActivity#telemetry.
 func (s *Session) ServeTelemetry(stream pb.MessagingService_TelemetryServer) error {
@@ -221,7 +221,7 @@ func (t *telemetryRelay) tellLimit() {
 	}
 }
 
-// checkSettings refuses settings that say nothing, or name what cannot be.
+// checkSettings refuses settings that are empty, or have an invalid topic or consumer group.
 func checkSettings(settings *pb.Settings) error {
 	switch of := settings.GetPubSub().(type) {
 	case *pb.Settings_Publishing:
