@@ -1,6 +1,7 @@
 package raftlog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,59 +45,89 @@ type imageRepair struct {
 // run reads the images at the start, with every pass of the scrub, and as soon as one turns out damaged, and replaces what is damaged by
 // the copy of another member: all have the same (design D13). Nothing needs them every day, but a member that joins gets the image
 // that the log begins with, and this member's own state is made from it when that is lost (R-L7).
+//
+// A long log has a thousand snapshots. So a pass reads one at a time, and those that are damaged or needed never wait for the others.
 func (r *imageRepair) run(ctx context.Context) {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	if noneMissing := len(r.needed()) == len(r.store.images.list()); r.rate <= 0 && noneMissing {
-		timer.Stop() // nothing is read for its own sake
+	pass, retry := time.NewTimer(0), time.NewTimer(0)
+	defer pass.Stop()
+	defer retry.Stop()
+	if r.rate <= 0 { // nothing is read for its own sake
+		pass.Stop()
 	}
-	var damaged map[offset.Index]bool // at the last look, and the log says so
+	published := r.store.images.list()
+	if !slices.ContainsFunc(r.needed(), func(index offset.Index) bool { return !slices.Contains(published, index) }) {
+		retry.Stop()
+	}
+	var unread []offset.Index          // in this pass
+	damaged := map[offset.Index]bool{} // true once the log says so
 	for {
+		var due []offset.Index
 		select {
-		case <-timer.C:
+		case <-pass.C:
+			if len(unread) == 0 {
+				unread = slices.Compact(slices.Sorted(slices.Values(append(r.store.images.list(), r.needed()...))))
+			}
+			next := min(1, len(unread))
+			due, unread = slices.DeleteFunc(unread[:next], r.isGone), unread[next:]
+			if pass.Reset(0); len(unread) == 0 {
+				pass.Reset(scrubPause)
+			}
+		case <-retry.C:
+			due = r.urgent(damaged)
 		case <-r.store.images.suspect:
+			due = r.urgent(damaged)
 		case <-ctx.Done():
 			return
 		}
-		before, retry := damaged, imageRetry
-		damaged = map[offset.Index]bool{}
-		for _, index := range r.needed() {
-			err := r.repair(ctx, index)
-			if err == nil || ctx.Err() != nil {
-				continue
-			}
-			if errors.Is(err, errInstalling) {
-				damaged[index], retry = before[index], imageSoon // not tried yet
-				continue
-			}
-			if r.waiver.try(ctx, index) {
-				r.logger.Warn("disk full: deleting old log although no snapshot covers it", "index", index, "error", err)
-				damaged[index] = false // another attempt follows, with the room that the cut frees
-				continue
-			}
-			if damaged[index] = true; !before[index] {
-				r.logger.Error("snapshot is damaged and no other member provided a copy; new members cannot start from it", "index", index, "error", err)
-			}
+		if pause := r.repairAll(ctx, due, damaged); pause > 0 {
+			retry.Reset(pause)
 		}
 		maps.DeleteFunc(r.fetchBytes, func(index offset.Index, _ int64) bool { return !damaged[index] })
-		switch {
-		case len(damaged) > 0:
-			timer.Reset(retry)
-		case r.rate > 0:
-			timer.Reset(scrubPause)
-		}
 	}
 }
 
-// needed are those that are there, and the one that the log begins with, or will when it is cut, and the one that a backup has missed.
-func (r *imageRepair) needed() []offset.Index {
-	all := r.store.images.list()
-	for _, first := range []offset.Index{r.store.log.FirstIndex(), r.wanted(), offset.Index(r.store.images.requested.Load())} {
-		if first > 1 && !slices.Contains(all, first) {
-			all = append(all, first)
+// repairAll repairs some snapshots, and keeps damaged up to date. It returns when to try again, or 0 if all are whole.
+func (r *imageRepair) repairAll(ctx context.Context, due []offset.Index, damaged map[offset.Index]bool) (pause time.Duration) {
+	for _, index := range due {
+		err, isLogged := r.repair(ctx, index), damaged[index]
+		if err == nil || ctx.Err() != nil {
+			delete(damaged, index)
+			continue
+		}
+		pause = cmp.Or(pause, imageRetry)
+		if errors.Is(err, errInstalling) {
+			damaged[index], pause = isLogged, imageSoon // not tried yet
+			continue
+		}
+		if r.waiver.try(ctx, index) {
+			r.logger.Warn("disk full: deleting old log although no snapshot covers it", "index", index, "error", err)
+			damaged[index] = false // another attempt follows, with the room that the cut frees
+			continue
+		}
+		if damaged[index] = true; !isLogged {
+			r.logger.Error("snapshot is damaged and no other member provided a copy; new members cannot start from it", "index", index, "error", err)
 		}
 	}
-	return all
+	return pause
+}
+
+// needed returns the snapshot that the log begins with, the one at which it is to be cut, and the one that a backup has missed.
+func (r *imageRepair) needed() []offset.Index {
+	all := []offset.Index{r.store.log.FirstIndex(), r.wanted(), offset.Index(r.store.images.requested.Load())}
+	return slices.DeleteFunc(all, func(index offset.Index) bool { return index <= 1 })
+}
+
+// isGone reports whether a snapshot is neither published nor needed.
+func (r *imageRepair) isGone(index offset.Index) bool {
+	return !slices.Contains(r.needed(), index) && !slices.Contains(r.store.images.list(), index)
+}
+
+// urgent returns the snapshots that are needed or known to be damaged, oldest first. It removes those that are gone from damaged.
+func (r *imageRepair) urgent(damaged map[offset.Index]bool) []offset.Index {
+	maps.DeleteFunc(damaged, func(index offset.Index, _ bool) bool { return r.isGone(index) })
+	all := slices.Concat(r.needed(), slices.DeleteFunc(r.store.images.takeDamaged(), r.isGone), slices.Collect(maps.Keys(damaged)))
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 // repair returns nil if the image is whole now, or needed no more.

@@ -6,6 +6,7 @@ import (
 	"io"
 	"path"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/raftmq/raftmq/internal/offset"
@@ -207,5 +208,35 @@ func TestASnapshotIsNotDownloadedWhileItDoesNotFit(t *testing.T) {
 		if _, err := r.fetch(t.Context(), index); err != nil || !f.wholeImage(index) {
 			t.Errorf("with room: %v", err)
 		}
+	})
+}
+
+// A pass over the snapshots of a long log takes minutes at the rate of the scrub.
+func TestADamagedSnapshotDoesNotWaitForTheOthers(t *testing.T) {
+	bubbleOf(t, func(o *Options) { o.ScrubRate = 1 << 20 }, func(t *testing.T, c *testCluster) {
+		var all []offset.Index
+		for range 30 {
+			c.sendTexts("a", 1)
+			all = append(all, c.boundary())
+		}
+		c.converged(5 * time.Second)
+		f, damaged := c.followers()[0], all[28]
+		c.kill(f.name)
+		f = c.nodes[f.name]
+		f.fs.AddHook(func(op *vfs.Op) error {
+			if op.Kind == vfs.OpOpen && path.Base(op.Path) == imageStateFile && path.Base(path.Dir(op.Path)) < imageName(damaged) {
+				time.Sleep(time.Second)
+			}
+			return nil
+		})
+		f = c.start(f.name)
+		synctest.Wait() // the pass has begun
+		if err := imageRots["a flipped bit in the state"](f.fs, path.Join("data", imagesDir, imageName(damaged))); err != nil {
+			t.Fatal(err)
+		}
+		if f.node.CopySnapshot(io.Discard, damaged) == nil {
+			t.Fatal("a damaged snapshot was copied")
+		}
+		c.until("the snapshot to be whole again", 10*time.Second, func() bool { return f.wholeImage(damaged) })
 	})
 }

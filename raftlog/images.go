@@ -47,6 +47,7 @@ type imageStore struct {
 	mu      sync.Mutex
 	indexes []offset.Index // of published images, ascending; changed with changing full, too
 	made    uint64         // names temporary directories
+	damaged []offset.Index // that a reader has found damaged, until imageRepair takes them
 	// base is what List returns while raft is being constructed: the index at which the state stands, so that raft
 	// applies nothing twice. Nil otherwise.
 	base *raft.SnapshotMeta
@@ -126,11 +127,29 @@ func (s *imageStore) open(index offset.Index) (*openImage, error) {
 	if err != nil {
 		return nil, fmt.Errorf("snapshot %d: %w", index, err)
 	}
-	return &openImage{meta: m, file: f, rest: io.NewSectionReader(f, 0, m.stateBytes), sum: sha256.New(), damaged: s.suspected}, nil
+	return &openImage{meta: m, file: f, rest: io.NewSectionReader(f, 0, m.stateBytes), sum: sha256.New(), damaged: func() { s.foundDamaged(index) }}, nil
 }
 
-// suspected has the images verified soon.
+// suspected has the snapshots verified soon that retention or a backup needs.
 func (s *imageStore) suspected() { s.suspect.Ring() }
+
+// foundDamaged has a snapshot repaired soon.
+func (s *imageStore) foundDamaged(index offset.Index) {
+	s.mu.Lock()
+	if !slices.Contains(s.damaged, index) {
+		s.damaged = append(s.damaged, index)
+	}
+	s.mu.Unlock()
+	s.suspect.Ring()
+}
+
+// takeDamaged returns the snapshots that foundDamaged was told of since the last call.
+func (s *imageStore) takeDamaged() (damaged []offset.Index) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	damaged, s.damaged = s.damaged, nil
+	return damaged
+}
 
 // verify reads a published image to its end, which to is told of.
 func (s *imageStore) verify(index offset.Index, to io.Writer) error {
@@ -172,7 +191,7 @@ func (s *imageStore) openWhole(index offset.Index) (*openImage, bool, error) {
 	image, err := s.open(index)
 	if err != nil && isDamagedImage(err) {
 		s.logger.Error("snapshot skipped", "index", index, "error", err)
-		s.suspected()
+		s.foundDamaged(index)
 		return nil, false, nil
 	}
 	return image, err == nil, err
