@@ -124,7 +124,7 @@ func (m *machine) applyDeleteGroup(e entry, payload []byte, r *raftlog.Result) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if cleanOffsets {
-		m.removeOffsetsLocked(func(group string, _ topicQueue) bool { return group == name })
+		m.removeOffsetsOfLocked(name, func(string, topicQueue) bool { return true })
 		m.removeInstancesLocked(name, func(string, topicQueue) bool { return true }) // also if it has no offsets
 		lightOf(m).RemoveGroup(name)
 	}

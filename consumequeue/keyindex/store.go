@@ -199,8 +199,9 @@ func (s *Store) Search(q Query) ([]offset.Physical, error) {
 }
 
 func (s *Store) search(q *Query, recent []Entry, runs []header) (found []offset.Physical, _ error) {
+	lowest, span := q.Hashes[0], q.Hashes[len(q.Hashes)-1]-q.Hashes[0] // rule most entries out at once
 	for i := len(recent) - 1; i >= 0 && len(found) < q.Max && recent[i].Position >= q.From; i-- {
-		if e := recent[i]; q.hasHash(e.Hash) && q.covers(e) {
+		if e := &recent[i]; e.Hash-lowest <= span && q.hasHash(e.Hash) && q.covers(*e) {
 			found = append(found, e.Position)
 		}
 	}

@@ -126,8 +126,8 @@ func (v *views) lookUp(r *rpc.Request, q *protocol.QueryMessageHeader) {
 		limit = uniqueMax
 	}
 	look := func() { v.workers.Serve(v.state, v.gate, r, func() error { return v.find(r, q, limit) }) }
-	if !v.workers.Submit(r, look) { // it reads files
-		look()
+	if !v.workers.Submit(r, look) { // searching here would hold up the connection, which other clients may share
+		v.gate.Park(r, rpc.ErrOverload)
 	}
 }
 

@@ -41,6 +41,7 @@ func (s *sender) checkCancel(d *draft) error {
 func (s *sender) cancel(d *draft) error {
 	r, topic := d.r, d.Msg.Topic
 	if !r.OnWorker {
+		r.SearchesKeys = true
 		s.serveOnWorker(r)
 		return nil
 	}

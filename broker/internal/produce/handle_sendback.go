@@ -78,6 +78,11 @@ func (s *redelivery) sendBack(r *rpc.Request) error {
 		return nil
 	}
 	m, err := msginfo.Read(s.State, offset.Physical(h.Offset))
+	if errors.Is(err, commitlog.ErrNotFound) && !r.SearchesKeys { // it moves to the workers for searches
+		r.SearchesKeys = true
+		s.Gate.Retry(r)
+		return nil
+	}
 	if errors.Is(err, commitlog.ErrNotFound) {
 		m, err = s.findMoved(r, &h)
 	}

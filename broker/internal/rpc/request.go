@@ -72,6 +72,7 @@ type Request struct {
 	HeartbeatResponse     *protocol.HeartbeatResponseHeader // the response to a heartbeat; set once the heartbeat is recorded
 	ForwardID             string                            // de-duplicates a send that a forwarding member may repeat
 	OnWorker              bool                              // the send runs on a worker and may read the log; valid for one attempt
+	SearchesKeys          bool                              // this request searches the key index, although its rule does not say so
 	FirstOnewayAttempt    bool                              // a one-way send that was never sent before, and that its client will not resend
 	Hosts                 HostMap                           // member addresses for the client's network; nil: use the stored addresses
 	MustReport            bool                              // the heartbeat has information that the other members lack

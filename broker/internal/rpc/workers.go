@@ -47,7 +47,7 @@ func NewWorkers() *Workers {
 // Submit queues do as the work for r. It never blocks, and reports false if the queue is full.
 func (w *Workers) Submit(r *Request, do func()) bool {
 	jobs := w.jobs
-	if r.Rule != nil && r.Rule.mayBeSlow() {
+	if r.SearchesKeys || (r.Rule != nil && r.Rule.mayBeSlow()) {
 		jobs = w.slowJobs
 	}
 	select {
