@@ -22,9 +22,27 @@ type BackupReader struct {
 	KeepOffsets bool
 	// Copy, set before Restore, makes the new group part of a new cluster. Otherwise it replaces the original.
 	Copy bool
+	// From, set before Verify, skips the entries that an earlier reader of the same backup has verified. The source must
+	// then be an io.Seeker.
+	From *BackupPoint
 
 	parts *archive.Reader
 	group commitlog.UUID
+	last  offset.Index    // of the entry that was read last
+	end   offset.Physical // of that entry
+}
+
+// BackupPoint is how far a backup has been verified.
+type BackupPoint struct {
+	Last offset.Index
+	End  offset.Physical
+	Log  archive.Mark
+}
+
+// Point returns the point after the entry that the visitor of Verify is being shown.
+func (b *BackupReader) Point() (BackupPoint, error) {
+	mark, err := b.parts.Mark()
+	return BackupPoint{b.last, b.end, mark}, err
 }
 
 // OpenBackup reads what a backup says of itself. Errors wrap ErrBackup, or are those of r.
@@ -161,23 +179,29 @@ func (b *BackupReader) readImage(t backupTaker, size int64) error {
 
 func (b *BackupReader) readLog(t backupTaker) error {
 	m := &b.Manifest
-	r := commitlog.NewCopyReader(b.parts, b.group, m.FirstIndex, m.FirstPosition)
-	var last offset.Index
+	b.last, b.end = m.FirstIndex-1, m.FirstPosition
+	if p := b.From; p != nil {
+		if err := b.parts.Resume(int64(p.End-m.FirstPosition), p.Log); err != nil {
+			return err
+		}
+		b.last, b.end = p.Last, p.End
+	}
+	r := commitlog.NewCopyReader(b.parts, b.group, b.last+1, b.end)
 	for {
 		e, err := r.Next()
 		if err == io.EOF {
 			break
 		}
 		if err == nil {
-			err = t.entry(r.Position()-offset.Physical(len(e.Data)), e)
+			b.last, b.end = e.Index, r.Position()
+			err = t.entry(b.end-offset.Physical(len(e.Data)), e)
 		}
 		if err != nil {
 			return err
 		}
-		last = e.Index
 	}
-	if last != m.LastIndex || r.Position() != m.EndPosition {
-		return fmt.Errorf("%w: the log ends with entry %d, not %d", archive.ErrDamaged, last, m.LastIndex)
+	if b.last != m.LastIndex || r.Position() != m.EndPosition {
+		return fmt.Errorf("%w: the log ends with entry %d, not %d", archive.ErrDamaged, b.last, m.LastIndex)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"io"
@@ -77,6 +78,37 @@ func (r *Replay) apply(at offset.Physical, e commitlog.Entry) (results []raftlog
 func (r *Replay) WriteSnapshot(w io.Writer) error {
 	_, err := encodeImage(w, r.machine.meta.applied, r.machine.records())
 	return err
+}
+
+// ReplayPoint is all that a Replay holds.
+type ReplayPoint struct {
+	Applied  offset.Index
+	Snapshot []byte
+	Begins   []queueBegin // of the messages that were counted
+}
+
+// Point returns what ResumeReplay needs to continue after the last entry.
+func (r *Replay) Point() (ReplayPoint, error) {
+	var snapshot bytes.Buffer
+	err := r.WriteSnapshot(&snapshot)
+	p := ReplayPoint{Applied: r.machine.meta.applied, Snapshot: snapshot.Bytes()}
+	for k, q := range r.queues {
+		p.Begins = append(p.Begins, queueBegin{k, q.next - offset.Queue(q.messages)})
+	}
+	return p, err
+}
+
+// ResumeReplay returns a Replay that stands at p.
+func ResumeReplay(p ReplayPoint) (*Replay, error) {
+	r := NewReplay()
+	if err := r.Image(p.Applied, bytes.NewReader(p.Snapshot)); err != nil {
+		return nil, err
+	}
+	for _, begin := range p.Begins {
+		q := r.queues.queue(begin.Queue)
+		q.messages = int64(q.next - begin.At)
+	}
+	return r, nil
 }
 
 // Topics lists the topics that exist at the end, by name, with the messages that the log has for them.

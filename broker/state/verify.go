@@ -39,13 +39,12 @@ var ErrDiffers = errors.New("differs from the result of replaying the log")
 // with what comes out. dir is the member's directory, realDir where its state.db is. Nothing is changed. The error is nil only if all is
 // right; it joins the report's problems.
 func VerifyDir(fsys vfs.FS, dir, realDir string) (Report, error) {
-	v := verifier{fs: fsys, dir: dir, seen: map[string]bool{}}
-	v.run(realDir)
-	return v.report, errors.Join(v.report.Problems...)
+	return Verification{}.Run(fsys, dir, realDir)
 }
 
 // verifier collects problems, the first of each kind.
 type verifier struct {
+	Verification
 	fs     vfs.FS
 	dir    string
 	report Report
@@ -57,6 +56,10 @@ type verifier struct {
 	out     changes
 	last    offset.Index // visited
 	gap     bool
+
+	log      commitlog.Verification
+	identity string // see VerifyPoint.Of
+	stopped  error  // of Progress or Reached
 }
 
 func (v *verifier) problem(kind string, err error) {
@@ -86,10 +89,18 @@ func (v *verifier) run(realDir string) {
 	defer queues.Close()
 	queues.Trim(v.stored.meta.retainedEnd)
 	v.stored.queues = queues
-	v.loadImages()
+	log, err := commitlog.Describe(v.fs, path.Join(v.dir, logDir))
+	if err != nil {
+		v.loadImages(0)
+		v.verifyLog(nil) // which reports it
+		return
+	}
+	v.identity = fmt.Sprint(log.Instance, log.FirstPosition, log.NextPosition, v.stored.meta.applied)
 	compare := newComparison(v, queues)
 	v.machine = newMachine(compare)
-	if !v.begin(compare) {
+	isResumed := v.resume(compare)
+	v.loadImages(max(log.FirstIndex, v.log.From))
+	if !isResumed && !v.begin(compare, log.FirstIndex) {
 		v.verifyLog(nil)
 		return
 	}
@@ -119,15 +130,14 @@ func (v *verifier) loadStored(realDir string) ([]consumequeue.Tail, error) {
 	return tails, nil
 }
 
-// loadImages reads the images for their digests.
-func (v *verifier) loadImages() {
+// loadImages reads the images from an index on for their digests.
+func (v *verifier) loadImages(first offset.Index) {
 	v.images = map[offset.Index][32]byte{}
 	indexes, err := raftlog.ImageIndexes(v.fs, v.dir)
 	v.problem("images", err)
-	first, _ := v.firstIndex() // verifyLog reports a failure
 	for _, index := range indexes {
 		if index < first {
-			continue // its removal was interrupted
+			continue // its removal was interrupted, or it was verified before
 		}
 		records, err := v.image(index)
 		if err != nil {
@@ -151,11 +161,7 @@ func (v *verifier) image(index offset.Index) ([]record, error) {
 }
 
 // begin makes v.machine the state that the log continues: nothing if the log goes back to its first entry, else the image it begins with.
-func (v *verifier) begin(compare *comparison) bool {
-	first, err := v.firstIndex()
-	if err != nil {
-		return false // verifyLog says what it is
-	}
+func (v *verifier) begin(compare *comparison, first offset.Index) bool {
 	if first <= 1 {
 		return true
 	}
@@ -164,38 +170,42 @@ func (v *verifier) begin(compare *comparison) bool {
 		v.problem("base", fmt.Errorf("the log begins at entry %d, but its snapshot cannot be used: %w", first, err))
 		return false
 	}
-	m, tails, err := fromImage(compare, records)
-	if err != nil {
+	if err := v.beginWith(compare, records); err != nil {
 		v.problem("base", err)
 		return false
+	}
+	v.report.Base = first
+	return true
+}
+
+// beginWith makes v.machine the state in a snapshot.
+func (v *verifier) beginWith(compare *comparison, records []record) error {
+	m, tails, err := fromImage(compare, records)
+	if err != nil {
+		return err
 	}
 	for _, t := range tails {
 		compare.queue(t.Key).begin(t.Next)
 	}
-	v.machine, v.report.Base = m, first
-	return true
-}
-
-var errEnough = errors.New("enough")
-
-func (v *verifier) firstIndex() (first offset.Index, err error) {
-	_, err = commitlog.Verify(v.fs, path.Join(v.dir, logDir), func(_ offset.Physical, e commitlog.Entry) error {
-		first = e.Index
-		return errEnough
-	})
-	if errors.Is(err, errEnough) {
-		err = nil
-	}
-	return first, err
+	v.machine = m
+	return nil
 }
 
 // verifyLog verifies the log and shows visit its entries; false if something is wrong with it.
 func (v *verifier) verifyLog(visit func(offset.Physical, commitlog.Entry) error) bool {
-	report, err := commitlog.Verify(v.fs, path.Join(v.dir, logDir), visit)
-	v.report.Log = report
-	if len(report.Problems) > 0 {
-		v.report.Problems = append(v.report.Problems, report.Problems...)
-	} else if err != nil {
+	v.log.Visit = func(at offset.Physical, e commitlog.Entry) error {
+		if visit != nil {
+			if err := visit(at, e); err != nil {
+				return err
+			}
+		}
+		v.stopped = v.passed(e.Index, at+offset.Physical(len(e.Data)))
+		return v.stopped
+	}
+	err := v.log.Run(v.fs, path.Join(v.dir, logDir))
+	if v.report.Log = v.log.Report; len(v.log.Report.Problems) > 0 {
+		v.report.Problems = append(v.report.Problems, v.log.Report.Problems...)
+	} else if err != nil && v.stopped == nil {
 		v.problem("log", err)
 	}
 	return err == nil

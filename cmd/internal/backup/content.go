@@ -35,7 +35,10 @@ func readContent(name string, r io.Reader) (*content, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := &visitor{Replay: state.NewReplay()}
+	return (&visitor{Replay: state.NewReplay()}).read(name, b)
+}
+
+func (v *visitor) read(name string, b *raftlog.BackupReader) (*content, error) {
 	if err := b.Verify(v); err != nil {
 		return nil, err
 	}
@@ -48,14 +51,26 @@ func readContent(name string, r io.Reader) (*content, error) {
 // visitor remembers when the log begins.
 type visitor struct {
 	*state.Replay
-	first time.Time
+	first     time.Time
+	isResumed bool                            // Replay is past the snapshot of the backup
+	passed    func(end offset.Physical) error // is called after each entry; may be nil
+}
+
+func (v *visitor) Image(index offset.Index, src io.Reader) error {
+	if v.isResumed {
+		return nil
+	}
+	return v.Replay.Image(index, src)
 }
 
 func (v *visitor) Entry(at offset.Physical, e commitlog.Entry) error {
 	if v.first.IsZero() {
 		v.first = e.AppendedAt.UTC()
 	}
-	return v.Replay.Entry(at, e)
+	if err := v.Replay.Entry(at, e); err != nil || v.passed == nil {
+		return err
+	}
+	return v.passed(at + offset.Physical(len(e.Data)))
 }
 
 // localPartOnly describes the backup of a broker group that has a second tier.

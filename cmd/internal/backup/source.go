@@ -36,8 +36,8 @@ func openSource(ctx context.Context, name string, stdin io.Reader) (io.ReadClose
 }
 
 type source struct {
-	ctx context.Context
-	io.Reader
+	ctx      context.Context
+	buffered *bufio.Reader
 	io.Closer
 }
 
@@ -45,7 +45,20 @@ func (s source) Read(b []byte) (int, error) {
 	if s.ctx.Err() != nil {
 		return 0, context.Cause(s.ctx)
 	}
-	return s.Reader.Read(b)
+	return s.buffered.Read(b)
+}
+
+// Seek works if the source is a file.
+func (s source) Seek(offset int64, whence int) (int64, error) {
+	f, ok := s.Closer.(*os.File)
+	if !ok {
+		return 0, errors.ErrUnsupported
+	}
+	if whence == io.SeekCurrent {
+		offset -= int64(s.buffered.Buffered())
+	}
+	s.buffered.Reset(f)
+	return f.Seek(offset, whence)
 }
 
 // packedWith is the command that unpacks what r begins with, "" if it is not packed.

@@ -2,8 +2,9 @@ package debug
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"sort"
@@ -12,13 +13,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/cmd/internal/progress"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
 
 func newDebugCompare(env command.Environment) *cobra.Command {
-	return command.WithJSON(&cobra.Command{
+	var tracker progress.Tracker
+	cmd := &cobra.Command{
 		Use:   "compare DIR DIR...",
 		Short: "Check that the logs of stopped members are identical where they overlap",
 		Long: `Compare the logs of two or more stopped members of a broker group byte by byte, over the range that all of
@@ -42,13 +45,18 @@ discards them when it reaches the leader, so let it catch up before you stop it.
 			if len(dirs) < 2 {
 				return command.Usagef("compare needs the directories of at least two members")
 			}
-			return compareMembers(cmd, dirs)
+			if err := tracker.Begin(cmd); err != nil {
+				return err
+			}
+			return compareMembers(cmd, &tracker, dirs)
 		},
-	})
+	}
+	tracker.AddFlag(cmd)
+	return command.WithJSON(cmd)
 }
 
-// compareMembers compares the logs group by group; each with the first one of its group.
-func compareMembers(cmd *cobra.Command, dirs []string) error {
+// compareMembers verifies each log, and compares it with the first one of its broker group.
+func compareMembers(cmd *cobra.Command, tracker *progress.Tracker, dirs []string) error {
 	groups := map[commitlog.UUID][]*stoppedLog{}
 	for _, dir := range dirs {
 		l, err := openStoppedLog(dir)
@@ -56,6 +64,9 @@ func compareMembers(cmd *cobra.Command, dirs []string) error {
 			return fmt.Errorf("%s: %w", dir, err)
 		}
 		defer l.release()
+		if err := l.verify(cmd.Context(), tracker); err != nil {
+			return fmt.Errorf("%s: %w", dir, err)
+		}
 		groups[l.report.Group] = append(groups[l.report.Group], l)
 	}
 	different := 0
@@ -65,7 +76,7 @@ func compareMembers(cmd *cobra.Command, dirs []string) error {
 			return command.Usagef("%s: the other directories belong to another broker group", logs[0].dir)
 		}
 		for _, l := range logs[1:] {
-			equal, err := compareLogs(cmd.OutOrStdout(), logs[0], l)
+			equal, err := compareLogs(cmd, tracker, logs[0], l)
 			if err != nil {
 				return err
 			}
@@ -75,7 +86,7 @@ func compareMembers(cmd *cobra.Command, dirs []string) error {
 			}
 		}
 	}
-	if err := command.PrintJSON(cmd, results); err != nil {
+	if err := errors.Join(command.PrintJSON(cmd, results), tracker.End()); err != nil {
 		return err
 	}
 	if different > 0 {
@@ -85,14 +96,22 @@ func compareMembers(cmd *cobra.Command, dirs []string) error {
 }
 
 // compareLogs prints whether two logs are equal where they overlap.
-func compareLogs(out io.Writer, a, b *stoppedLog) (equal bool, err error) {
+func compareLogs(cmd *cobra.Command, tracker *progress.Tracker, a, b *stoppedLog) (equal bool, err error) {
+	out, name, part := cmd.OutOrStdout(), a.dir+" and "+b.dir, a.identity()+" and "+b.identity()
 	from, to := max(a.report.FirstPosition, b.report.FirstPosition), min(a.report.NextPosition, b.report.NextPosition)
 	if from >= to {
 		return false, fmt.Errorf("%s (position %d to %d) and %s (%d to %d) do not overlap", a.dir, a.report.FirstPosition, a.report.NextPosition, b.dir, b.report.FirstPosition, b.report.NextPosition)
 	}
 	const chunk = 1 << 20
 	left, right := make([]byte, chunk), make([]byte, chunk)
-	for at := from; at < to; {
+	at := from
+	if tracker.Load(part, &at) {
+		tracker.Continues(name)
+	}
+	for at < to {
+		if err := tracker.Advance(cmd.Context(), name, part, int64(at-from), int64(to-from), func() (any, error) { return at, nil }); err != nil {
+			return false, err
+		}
 		n := min(chunk, int(to-at))
 		if err := a.readAt(left[:n], at); err != nil {
 			return false, err
@@ -110,7 +129,7 @@ func compareLogs(out io.Writer, a, b *stoppedLog) (equal bool, err error) {
 		at += offset.Physical(n)
 	}
 	fmt.Fprintf(out, "%s and %s: equal from position %d to %d, %d bytes\n", a.dir, b.dir, from, to, to-from)
-	return true, nil
+	return true, tracker.Save(part, to)
 }
 
 // stoppedLog is the log of a member that is kept from starting.
@@ -132,7 +151,7 @@ func openStoppedLog(dir string) (*stoppedLog, error) {
 		return nil, fmt.Errorf("%s: the member is running; stop it first", dir)
 	}
 	l := &stoppedLog{dir: dir, release: release}
-	if l.report, err = commitlog.Verify(vfs.OS(), filepath.Join(dir, commitlogDir), nil); err == nil {
+	if l.report, err = commitlog.Describe(vfs.OS(), filepath.Join(dir, commitlogDir)); err == nil {
 		err = l.list()
 	}
 	if err != nil {
@@ -140,6 +159,30 @@ func openStoppedLog(dir string) (*stoppedLog, error) {
 		return nil, err
 	}
 	return l, nil
+}
+
+// identity changes whenever the log does.
+func (l *stoppedLog) identity() string {
+	return fmt.Sprintln(l.dir, l.report.Instance, l.report.FirstPosition, l.report.NextPosition)
+}
+
+// verify checks every record.
+func (l *stoppedLog) verify(ctx context.Context, tracker *progress.Tracker) error {
+	var v commitlog.Verification
+	part, first := l.identity(), l.report.FirstPosition
+	if tracker.Load(part, &v.From) {
+		tracker.Continues(l.dir)
+	}
+	v.Visit = func(at offset.Physical, e commitlog.Entry) error {
+		if len(v.Report.Problems) == 0 { // else a later run must meet the damage again
+			v.From = e.Index + 1
+		}
+		return tracker.Advance(ctx, l.dir, part, int64(at-first), int64(l.report.NextPosition-first), func() (any, error) { return v.From, nil })
+	}
+	if err := v.Run(vfs.OS(), filepath.Join(l.dir, commitlogDir)); err != nil {
+		return err
+	}
+	return tracker.Save(part, v.From)
 }
 
 // list finds the segments: the files that are named by a position.

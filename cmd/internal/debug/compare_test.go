@@ -2,9 +2,14 @@ package debug
 
 import (
 	"bytes"
+	"context"
+	"errors"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/spf13/cobra"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
@@ -65,5 +70,31 @@ func TestLogsAreComparedByteByByte(t *testing.T) {
 				t.Errorf("exit code %d, want %d with %q:\n%s%s", r.Code, test.code, test.says, r.Stdout, r.Stderr)
 			}
 		})
+	}
+}
+
+func TestAnInterruptedComparisonContinues(t *testing.T) {
+	long := strings.Repeat("abcdefgh", 40)
+	whole, other := writeLog(t, 1, 1<<20, long), writeLog(t, 1, 1<<20, long[:250]+"X"+long[251:])
+	file := filepath.Join(t.TempDir(), "progress")
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	for range 3 { // each run verifies one entry
+		var said strings.Builder
+		root := &cobra.Command{Use: "raftmq"}
+		root.AddCommand(New(command.Environment{}))
+		root.SetArgs([]string{"debug", "compare", "--resume", file, whole, other})
+		root.SetOut(&said)
+		root.SetErr(&said)
+		if err := root.ExecuteContext(ended); !errors.Is(err, context.Canceled) {
+			t.Fatalf("%v: %s", err, &said)
+		}
+	}
+	if saved, err := os.ReadFile(file); err != nil || !bytes.Contains(saved, []byte(":4}")) {
+		t.Fatalf("after three entries, the progress is %s, %v", saved, err)
+	}
+	r := raftmq(t, nil, "debug", "compare", "--resume", file, whole, other)
+	if _, err := os.Stat(file); err == nil || !strings.Contains(r.Stderr, "continuing") || !strings.Contains(r.Stdout, "differ at position 2510000") {
+		t.Errorf("%+v; the file of the progress: %v", r, err)
 	}
 }

@@ -1,6 +1,7 @@
 package debug
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/cmd/internal/progress"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/vfs"
 )
@@ -22,7 +24,8 @@ const (
 )
 
 func newDebugVerify(env command.Environment) *cobra.Command {
-	return command.WithJSON(&cobra.Command{
+	var tracker progress.Tracker
+	cmd := &cobra.Command{
 		Use:   "verify DIR...",
 		Short: "Verify all data that a stopped member has on disk",
 		Long: `Verify every checksum, index and position in the log. Then replay the log through the state machine and
@@ -33,6 +36,9 @@ The exit code is 0 if the data is intact, 3 if it is not, and 1 if a member is s
 		Example: "  raftmq debug verify ./raftmq-dev/n0/RaftNode00\n  raftmq debug verify /var/lib/raftmq",
 		Args:    command.Usage(cobra.MinimumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := tracker.Begin(cmd); err != nil {
+				return err
+			}
 			wrong, running := 0, 0
 			var results []verifyResult
 			for _, arg := range args {
@@ -42,7 +48,9 @@ The exit code is 0 if the data is intact, 3 if it is not, and 1 if a member is s
 				}
 				for _, dir := range dirs {
 					result := verifyResult{dir, "ok"}
-					switch ok, err := verifyMember(cmd, dir); {
+					switch ok, err := verifyMember(cmd, &tracker, dir); {
+					case err != nil && !errors.Is(err, vfs.ErrLocked):
+						return err
 					case err != nil:
 						fmt.Fprintf(cmd.OutOrStdout(), "%s: not verified: the member is running\n", dir)
 						running++
@@ -54,7 +62,7 @@ The exit code is 0 if the data is intact, 3 if it is not, and 1 if a member is s
 					results = append(results, result)
 				}
 			}
-			if err := command.PrintJSON(cmd, results); err != nil {
+			if err := errors.Join(command.PrintJSON(cmd, results), tracker.End()); err != nil {
 				return err
 			}
 			if wrong > 0 {
@@ -65,7 +73,9 @@ The exit code is 0 if the data is intact, 3 if it is not, and 1 if a member is s
 			}
 			return nil
 		},
-	})
+	}
+	tracker.AddFlag(cmd)
+	return command.WithJSON(cmd)
 }
 
 // memberDirs are the member directories at or below dir.
@@ -96,15 +106,33 @@ func isDir(name string) bool {
 	return err == nil && st.IsDir()
 }
 
-// verifyMember checks one member and prints what it found; ok is false if something is wrong. The error says that the member runs.
-func verifyMember(cmd *cobra.Command, dir string) (ok bool, err error) {
+// verifyMember checks one member and prints what it found; ok is false if something is wrong. The error is
+// vfs.ErrLocked if the member is running.
+func verifyMember(cmd *cobra.Command, tracker *progress.Tracker, dir string) (ok bool, err error) {
 	out := cmd.OutOrStdout()
 	release, err := lockMember(dir)
 	if err != nil {
 		return false, err
 	}
 	defer release()
-	r, err := state.VerifyDir(withProgress(vfs.OS(), cmd.ErrOrStderr(), dir), dir, dir)
+	var stopped error
+	v := state.Verification{
+		Resumed: func() { tracker.Continues(dir) },
+		Progress: func(done, total int64) error {
+			tracker.Show(dir, done, total)
+			stopped = context.Cause(cmd.Context())
+			return stopped
+		},
+		Reached: func(p state.VerifyPoint) error {
+			stopped = tracker.Save(dir, p)
+			return stopped
+		},
+	}
+	tracker.Load(dir, &v.From)
+	r, err := v.Run(vfs.OS(), dir, dir)
+	if stopped != nil {
+		return false, stopped
+	}
 	l := r.Log
 	fmt.Fprintf(out, "%s: log: %d segments, %d records, %d sub-records, index %d to %d, position %d to %d\n", dir, l.Segments, l.Records, l.SubRecords, l.FirstIndex, l.LastIndex, l.FirstPosition, l.NextPosition)
 	if l.TornTail {
@@ -121,7 +149,8 @@ func verifyMember(cmd *cobra.Command, dir string) (ok bool, err error) {
 	return true, nil
 }
 
-// lockMember keeps the member from starting meanwhile, and fails if it runs. A copy of its files that cannot be locked is read as it is.
+// lockMember keeps the member from starting until release is called, and fails if it is running. A copy of its files
+// that cannot be locked is read as it is.
 func lockMember(dir string) (release func(), err error) {
 	name := filepath.Join(dir, memberLock)
 	if _, err := os.Stat(name); err != nil {

@@ -3,11 +3,15 @@ package tiercmd
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -19,6 +23,7 @@ import (
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/namesrv"
 	"github.com/raftmq/raftmq/raftlog"
+	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 func must(t *testing.T, err error) {
@@ -127,5 +132,39 @@ func TestAnOperatorFindsAndSkipsAMissingObject(t *testing.T) {
 			must(t, err)
 			return strings.Contains(string(events), change)
 		})
+	}
+}
+
+func TestAnInterruptedVerificationContinues(t *testing.T) {
+	store := &memstore.Store{}
+	b, admin := startMember(t, store)
+	c, err := client.New(client.Options{NameServers: []string{admin}, Timeout: commandtest.Patience}) // it asks for no route
+	must(t, err)
+	defer c.Close()
+	_, err = c.Invoke(t.Context(), b.Status().Address, protocol.CodeSendMessage, &protocol.SendMessageHeader{Topic: "orders"}, []byte("x"))
+	must(t, err)
+	boundary, err := b.Boundary(t.Context())
+	must(t, err)
+	commandtest.Eventually(t, "a further interval is archived", func() bool { return b.State().Archive().Boundary >= boundary })
+	intervals, file := b.State().Archive().Intervals, filepath.Join(t.TempDir(), "progress")
+	first, last := intervals[0].Upload.String(), intervals[len(intervals)-1].Upload.String()
+	verify := func(down string) commandtest.Result {
+		var slowed atomic.Bool
+		store.SetFaults(func(r memstore.Request) (f memstore.Fault) {
+			if strings.Contains(r.Name, down) {
+				f.Err = errors.New("the store is down")
+			} else if r.Method == "List" && strings.Contains(r.Name, first) && !slowed.Swap(true) {
+				f.Delay = 2 * time.Second // which ends the first step
+			}
+			return f
+		})
+		return commandtest.Family(New).Run(t, nil, "tier", "verify", "--until", "2200-01-01", "--resume", file, "--admin", admin)
+	}
+	if r := verify(last); r.Code != 1 {
+		t.Fatalf("%+v", r)
+	}
+	r := verify(first)
+	if _, err := os.Stat(file); err == nil || r.Code != 0 || !strings.Contains(r.Stdout, fmt.Sprint(len(intervals), " intervals")) {
+		t.Errorf("%+v; the file of the progress: %v", r, err)
 	}
 }

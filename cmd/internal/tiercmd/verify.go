@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/cmd/internal/progress"
 	"github.com/raftmq/raftmq/console"
 	"github.com/raftmq/raftmq/internal/remedy"
 	"github.com/raftmq/raftmq/internal/when"
@@ -32,6 +33,13 @@ type verifier struct {
 	admin        command.Admin
 	check        broker.TierCheck
 	since, until string
+	tracker      progress.Tracker
+}
+
+// verifyPoint is what --resume saves of a broker group.
+type verifyPoint struct {
+	Result verifyResult
+	Next   broker.TierCheck // without a cursor after the last step
 }
 
 func newVerify(env command.Environment) *cobra.Command {
@@ -54,6 +62,7 @@ The exit code is 0 if the archive is intact, 3 if it is not, and 1 if the check 
 	cmd.Flags().StringVar(&v.since, "since", "", "only check objects with messages stored at or after this `TIME`, such as 24h or 2026-01-31")
 	cmd.Flags().StringVar(&v.until, "until", "", "only check objects with messages stored at or before this `TIME`")
 	cmd.Flags().DurationVar(&v.admin.Timeout, "timeout", intervalTimeout, "maximum time to wait for each step of the check")
+	v.tracker.AddFlag(cmd)
 	return command.WithJSON(cmd)
 }
 
@@ -74,6 +83,9 @@ func (v *verifier) run(cmd *cobra.Command) (err error) {
 	if err != nil {
 		return err
 	}
+	if err := v.tracker.Begin(cmd); err != nil {
+		return err
+	}
 	var results []verifyResult
 	var failures []error
 	for _, group := range groups {
@@ -89,6 +101,9 @@ func (v *verifier) run(cmd *cobra.Command) (err error) {
 		}
 		fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", group, v.summary(r))
 		results = append(results, r)
+	}
+	if len(failures) == 0 {
+		failures = append(failures, v.tracker.End())
 	}
 	if err := command.PrintJSON(cmd, results); err != nil {
 		return err
@@ -119,29 +134,43 @@ func parseTime(flag, text string) (time.Time, error) {
 // verifyGroup adds all steps of one broker group to r. It prints damaged objects as they are found, and the progress to
 // standard error.
 func (v *verifier) verifyGroup(cmd *cobra.Command, nodes *console.Nodes, r *verifyResult) error {
+	part := fmt.Sprintln(r.Group, statusOf(nodes, r.Group).Archive, v.check.Quick, v.since, v.until)
+	check := v.check
+	if saved := (verifyPoint{}); v.tracker.Load(part, &saved) {
+		v.tracker.Continues(r.Group)
+		printDamaged(cmd, saved.Result.Damaged)
+		if *r, check = saved.Result, saved.Next; check.Cursor == "" {
+			return nil
+		}
+	}
 	leader, err := command.LeaderClient(nodes, r.Group)
 	if err != nil {
 		return err
 	}
-	for check := v.check; ; {
+	for {
 		ctx, cancel := command.WithTimeout(cmd.Context(), v.admin.Timeout)
 		step, err := console.TierClient(leader).VerifyTier(ctx, r.Group, check)
 		if cancel(); err != nil {
 			return err
 		}
 		r.Intervals, r.Messages, r.Bytes = r.Intervals+step.Intervals, r.Messages+step.Messages, r.Bytes+step.Bytes
-		for _, object := range slices.Sorted(maps.Keys(step.Damaged)) {
-			r.Damaged[object] = step.Damaged[object]
-			fmt.Fprintln(cmd.OutOrStdout(), command.Plain("DAMAGED "+object+": "+step.Damaged[object]))
-		}
+		maps.Copy(r.Damaged, step.Damaged)
+		printDamaged(cmd, step.Damaged)
 		if r.Repairing += step.Repairing; step.Repairing > 0 {
 			fmt.Fprintf(cmd.ErrOrStderr(), "%s: the leader uploads %s again from its log\n", r.Group, count(int64(step.Repairing), "object"))
 		}
-		if check.Cursor = step.Cursor; step.Cursor == "" {
-			return nil
+		check.Cursor = step.Cursor
+		if err := v.tracker.Save(part, verifyPoint{*r, check}); err != nil || step.Cursor == "" {
+			return err
 		}
 		fmt.Fprintf(cmd.ErrOrStderr(), "%s: checked %s of %s, up to %s\n",
 			r.Group, command.RoundSize(r.Bytes), command.RoundSize(r.Bytes+step.RemainingBytes), when.Zoned(step.Reached.Local()))
+	}
+}
+
+func printDamaged(cmd *cobra.Command, damaged map[string]string) {
+	for _, object := range slices.Sorted(maps.Keys(damaged)) {
+		fmt.Fprintln(cmd.OutOrStdout(), command.Plain("DAMAGED "+object+": "+damaged[object]))
 	}
 }
 

@@ -60,15 +60,21 @@ func (w *Writer) Close() error {
 
 // Reader reads an archive.
 type Reader struct {
-	src  io.Reader
+	src  *source
 	tar  *tar.Reader
 	name string
 	sum  hash.Hash
 	sums strings.Builder // of the parts read so far
+
+	read   int64 // bytes of the present part
+	summed int64 // bytes after those that sum has already; see Resume
 }
 
 // NewReader returns a Reader.
-func NewReader(r io.Reader) *Reader { return &Reader{src: r, tar: tar.NewReader(r)} }
+func NewReader(r io.Reader) *Reader {
+	src := &source{Reader: r}
+	return &Reader{src: src, tar: tar.NewReader(src)}
+}
 
 // Next goes on to the next part, which Read reads. It returns io.EOF itself when all parts were read and have their
 // sums.
@@ -83,14 +89,16 @@ func (r *Reader) Next() (name string, size int64, err error) {
 	if h.Name == sumsName {
 		return "", 0, r.end()
 	}
-	r.name, r.sum = h.Name, sha256.New()
+	r.name, r.sum, r.read, r.summed = h.Name, sha256.New(), 0, 0
 	return h.Name, h.Size, nil
 }
 
 // Read reads the present part.
 func (r *Reader) Read(b []byte) (int, error) {
 	n, err := r.tar.Read(b)
-	r.sum.Write(b[:n])
+	known := min(int64(n), r.summed)
+	r.sum.Write(b[known:n])
+	r.read, r.summed = r.read+int64(n), r.summed-known
 	if err != nil && err != io.EOF {
 		err = damaged(err)
 	}
