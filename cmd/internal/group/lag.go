@@ -3,6 +3,7 @@ package group
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -232,7 +233,7 @@ func (c *cluster) list(ctx context.Context, all bool) ([]summary, error) {
 	for i := range configs {
 		names[i] = configs[i].GroupName
 	}
-	sums, err := leaders.Summaries(ctx, names)
+	sums, err := summariesOf(ctx, leaders, names)
 	if err != nil {
 		return nil, err
 	}
@@ -254,4 +255,26 @@ func (c *cluster) list(ctx context.Context, all bool) ([]summary, error) {
 		})
 	}
 	return out, g.Wait()
+}
+
+// summaryRequestsAtOnce lets the leaders work at the same time, and leaves each of them a worker for other requests.
+const summaryRequestsAtOnce = 3
+
+// summariesOf is leaders.Summaries with several requests under way.
+func summariesOf(ctx context.Context, leaders admin.Leaders, groups []string) (map[string]admin.GroupSummary, error) {
+	chunks := slices.Collect(slices.Chunk(groups, admin.SummariesMax))
+	parts := make([]map[string]admin.GroupSummary, len(chunks))
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(summaryRequestsAtOnce)
+	for i, chunk := range chunks {
+		g.Go(func() (err error) {
+			parts[i], err = leaders.Summaries(ctx, chunk)
+			return err
+		})
+	}
+	err, sums := g.Wait(), map[string]admin.GroupSummary{}
+	for _, part := range parts {
+		maps.Copy(sums, part)
+	}
+	return sums, err
 }

@@ -126,7 +126,7 @@ func (p *pruner) findIdle(ctx context.Context, c *cluster, names []string) (foun
 	} else if len(absent) > 0 {
 		return found, fmt.Errorf("cannot tell which consumer groups are used while %s has no leader", strings.Join(absent, ", "))
 	}
-	sums, err := leaders.Summaries(ctx, names)
+	sums, err := summariesOf(ctx, leaders, names)
 	if err == nil && len(sums) == 0 && len(names) > 0 {
 		err = errors.New("no consumer group was reported: this needs release 0.11 in all broker groups, and Get on the consumer groups and their topics")
 	}
