@@ -108,10 +108,23 @@ func TestMembersOfTwoReleasesSendEachOtherImages(t *testing.T) {
 		g := start(t, old, "1MiB")
 		g.load.History.Kept = false
 		g.ages()
+		b := g.openFeatures(0)
+		schedule := func(key string) (recall func()) {
+			if old != last { // earlier releases may lack recalls
+				return func() {}
+			}
+			return g.schedule(b, key)
+		}
+		recall := schedule("reminder-1")
 		renewed := g.next(nil)
 		g.rejoin(renewed, present)
 		g.lead(renewed)
-		g.rejoin(g.next(map[string]bool{renewed: true}), old.program)
+		recall()
+		recall = schedule("reminder-2")
+		emptied := g.next(map[string]bool{renewed: true})
+		g.rejoin(emptied, old.program)
+		g.lead(emptied)
+		recall()
 		g.finish()
 	})
 }
