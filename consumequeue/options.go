@@ -3,6 +3,7 @@ package consumequeue
 import (
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/raftmq/raftmq/internal/historylimit"
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
@@ -36,7 +37,7 @@ func (o *Options) EnsureDefaults() {
 		o.DirtyBytesMax = 16 << 20
 	}
 	if o.TailBytesMax <= 0 {
-		o.TailBytesMax = 4 << 20
+		o.TailBytesMax = int64(historylimit.Count(4 << 20))
 	}
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()

@@ -3,6 +3,7 @@ package state
 import (
 	"encoding/binary"
 
+	"github.com/raftmq/raftmq/internal/historylimit"
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
@@ -24,7 +25,7 @@ func (m *machine) stamp() offset.Index { return m.meta.applied + 1 }
 // stampGroupLocked is called for each change of a record whose key begins with a consumer group. It needs m.mu.
 func (m *machine) stampGroupLocked(key string) {
 	a := m.activity
-	if len(a.groups) > len(offsetsOf(m))+forgottenGroupsMax {
+	if len(a.groups) > len(offsetsOf(m))+historylimit.Count(forgottenGroupsMax) {
 		a.groups, a.all = map[string]offset.Index{}, m.stamp()
 	}
 	a.groups[key[2:2+binary.BigEndian.Uint16([]byte(key[:2]))]] = m.stamp()

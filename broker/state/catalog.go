@@ -8,6 +8,7 @@ import (
 	"sort"
 	"unique"
 
+	"github.com/raftmq/raftmq/internal/historylimit"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 	"github.com/raftmq/raftmq/raftlog/diskspace"
@@ -205,7 +206,7 @@ func (m *machine) applyPutCatalog(_ entry, payload []byte, r *raftlog.Result) {
 			t.put(m, rec)
 		}
 		t.history = append(t.history, records...)
-		if t.tombstones > tombstonesMax {
+		if t.tombstones > historylimit.Count(tombstonesMax) {
 			t.removeIf(m, func(rec *CatalogRecord) bool { return rec.Value == "" })
 			t.position.Horizon = t.position.Revision
 			t.rebuildHistory()

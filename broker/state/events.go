@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/raftmq/raftmq/internal/featurelevel"
+	"github.com/raftmq/raftmq/internal/historylimit"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 	"github.com/raftmq/raftmq/raftlog/diskspace"
@@ -126,7 +127,7 @@ const backupEvent = "backup"
 func (t *eventTable) surplus(level uint32) int {
 	newest := t.all[len(t.all)-1].Kind
 	switch {
-	case t.ofKind[newest] > eventsOfKindMax:
+	case t.ofKind[newest] > historylimit.Count(eventsOfKindMax):
 		return slices.IndexFunc(t.all, func(e keptEvent) bool { return e.Kind == newest })
 	case t.bytes > eventsBytesMax && level >= LevelRenumber && t.all[0].Kind == backupEvent && t.ofKind[backupEvent] == 1:
 		return 1

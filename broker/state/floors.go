@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/state/subscription"
 	"github.com/raftmq/raftmq/consumequeue"
+	"github.com/raftmq/raftmq/internal/historylimit"
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
@@ -96,7 +97,7 @@ func (m *machine) leaveFloorLocked(name string, next offset.Queue, wallTime int6
 func (m *machine) removeOldFloorsLocked(wallTime int64) {
 	old := map[string]bool{}
 	for name, f := range floorsOf(m) {
-		if m.topics.get(name) == nil && f.deleted+floorLife.Milliseconds() < wallTime {
+		if m.topics.get(name) == nil && f.deleted+historylimit.Age(floorLife).Milliseconds() < wallTime {
 			old[name] = true
 			delete(floorsOf(m), name)
 			m.removeRecord(tableFloors, name)

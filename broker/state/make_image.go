@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"sync"
 
+	"github.com/raftmq/raftmq/internal/historylimit"
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
@@ -46,7 +47,7 @@ func (d *digests) add(index offset.Index, digest [sha256.Size]byte) {
 		d.made = map[offset.Index][sha256.Size]byte{}
 	}
 	d.made[index] = digest
-	for len(d.made) > digestsMax {
+	for len(d.made) > historylimit.Count(digestsMax) {
 		oldest := index
 		for i := range d.made {
 			oldest = min(oldest, i)

@@ -4,16 +4,19 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"path"
+	"io/fs"
+	"path/filepath"
 	"runtime"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/raftmq/raftmq/broker"
-	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/historylimit"
 	"github.com/raftmq/raftmq/internal/race"
+	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 	"github.com/raftmq/raftmq/test/simcluster"
@@ -22,25 +25,20 @@ import (
 var periods = flag.Int("periods", 100, "number of retention periods")
 
 const (
-	retention = time.Minute
-	young     = 10 // periods
-	longWait  = 3 * retention
-	billing   = "billing" // consumes orders for ever
-	// historyBytes is what a record of the catalog's history takes besides its texts, at most.
-	historyBytes = 40
-	// historyInHeap is how many times its size the history takes in the heaps of the three members.
-	historyInHeap = 3 * 5
-	// namesBytes is what the snapshots keep, for 30 days, of the three topics that a period deletes and of their
-	// subscriptions.
-	namesBytes = 500
+	retention      = time.Minute
+	young          = 10 // periods
+	longWait       = 3 * retention
+	billing        = "billing" // consumes orders for ever
+	ordersOfPeriod = 60
+	// historyRecords and historyAge replace the limits on events and on the records of deletions, so that the cluster has
+	// reached them while it is young.
+	historyRecords = 5
+	historyAge     = 3 * retention
 )
 
 // size is what the cluster holds at one time.
 type size struct {
-	heap, snapshots, fileBytes int64
-	files, goroutines          int
-	// history is the size of the events and of the catalog's records of deletions, which are bounded by their number.
-	history int64
+	heap, newestSnapshots, databaseBytes, fileBytes, files, goroutines int64
 }
 
 type cluster struct {
@@ -54,17 +52,15 @@ func TestNothingGrowsWithAge(t *testing.T) {
 		t.Skip("runs for virtual hours")
 	}
 	race.SkipSlow(t)
-	o := simcluster.Options{Layout: simcluster.Shared(2, 3), NameServers: 1, Deadline: time.Duration(*periods) * 2 * retention}
+	defer historylimit.Lower(historyRecords, historyAge)()
+	o := simcluster.Options{Layout: simcluster.Shared(2, 3), NameServers: 1, RealFiles: true, Deadline: time.Duration(*periods) * 2 * retention}
 	simcluster.Run(t, o, func(sim *simcluster.Cluster) {
 		c := &cluster{Cluster: sim}
 		c.Configure = func(o *broker.Options) {
 			o.Retention, o.Raft.SegmentBytes, o.Raft.TailCacheBytes = retention, 32<<10, 16<<10
+			o.FS, o.Dir, o.Raft.FS, o.Raft.Dir = vfs.OS(), o.RealDir, vfs.OS(), o.RealDir // a simulated disk would count as heap
 		}
-		c.Start()
-		for name, attributes := range map[string]string{"orders": "", "jobs": "", "table": "+cleanup.policy=COMPACTION"} {
-			c.createTopic(name, attributes)
-		}
-		c.createGroup(billing)
+		c.found()
 		var early size
 		for period := 1; period <= *periods; period++ {
 			end := time.Now().Add(retention)
@@ -75,22 +71,28 @@ func TestNothingGrowsWithAge(t *testing.T) {
 		}
 		late := c.measure()
 		t.Logf("after %d periods: %+v\nafter %d periods: %+v", young, early, *periods, late)
-		history := late.history - early.history + int64(*periods-young)*namesBytes
-		for _, one := range []struct {
-			name               string
-			early, late, slack int64
-		}{
-			{"bytes of heap", early.heap, late.heap - historyInHeap*history, early.heap / 10},
-			{"bytes of the newest snapshots", early.snapshots, late.snapshots - history, early.snapshots / 10},
-			{"bytes of other files", early.fileBytes, late.fileBytes, early.fileBytes / 4},
-			{"files", int64(early.files), int64(late.files), int64(early.files / 4)},
-			{"goroutines", int64(early.goroutines), int64(late.goroutines), 10},
+		for name, at := range map[string][2]int64{
+			"bytes of heap":                 {early.heap, late.heap},
+			"bytes of the newest snapshots": {early.newestSnapshots, late.newestSnapshots},
+			"bytes of databases":            {early.databaseBytes, late.databaseBytes},
+			"bytes of other files":          {early.fileBytes, late.fileBytes},
+			"files":                         {early.files, late.files},
+			"goroutines":                    {early.goroutines, late.goroutines},
 		} {
-			if one.late > one.early+one.slack {
-				t.Errorf("%d %s have become %d", one.early, one.name, one.late)
+			if at[1] > at[0]+at[0]/10 {
+				t.Errorf("%d %s have become %d", at[0], name, at[1])
 			}
 		}
 	})
+}
+
+// found starts the cluster, and creates what lasts.
+func (c *cluster) found() {
+	c.Start()
+	for name, attributes := range map[string]string{"orders": "", "jobs": "", "table": "+cleanup.policy=COMPACTION"} {
+		c.createTopic(name, attributes)
+	}
+	c.createGroup(billing)
 }
 
 func (c *cluster) createTopic(name, attributes string) {
@@ -113,14 +115,20 @@ func (c *cluster) live(period int) {
 	defer app.Close()
 	c.createTopic(topic, "")
 	c.createGroup(group)
+	rounds := 1
+	if period == 1 { // a queue gets its directory with its first 50 messages, which the rare kinds would take as many periods for
+		rounds = 50
+	}
 	for _, g := range c.Groups {
-		c.sendEveryKind(app, g, topic, group)
-		c.pop(app, g, group)
-		for _, reader := range []string{billing, group} {
-			for _, name := range []string{"orders", topic} {
-				c.consume(app, client.Queue{Topic: name, Broker: g.Name}, reader)
+		for range rounds {
+			c.sendEveryKind(app, g, topic, group, max(ordersOfPeriod/rounds, 1))
+			for _, reader := range []string{billing, group} {
+				for _, name := range []string{"orders", topic} {
+					c.consume(app, client.Queue{Topic: name, Broker: g.Name}, reader)
+				}
 			}
 		}
+		c.pop(app, g, group)
 	}
 	for len(c.open) > len(c.Groups)*int(longWait/retention) {
 		c.open[0]()
@@ -131,7 +139,7 @@ func (c *cluster) live(period int) {
 	c.Retry(func() error { return admin.ChangeAll(c.Ctx, c.Client, "", admin.DeleteGroup(group, admin.Keep{})) })
 }
 
-func (c *cluster) sendEveryKind(app *client.Client, g *simcluster.Group, topic, group string) {
+func (c *cluster) sendEveryKind(app *client.Client, g *simcluster.Group, topic, group string, orders int) {
 	producer := app.NewProducer(client.ProducerOptions{Group: group})
 	send := func(topic string, m client.Message) (result client.SendResult) {
 		m.Topic, m.Body = topic, make([]byte, 500)
@@ -141,7 +149,7 @@ func (c *cluster) sendEveryKind(app *client.Client, g *simcluster.Group, topic, 
 		})
 		return result
 	}
-	for i := range 60 {
+	for i := range orders {
 		send("orders", client.Message{Tags: "paid", Keys: []string{fmt.Sprint(group, i)}})
 	}
 	send(topic, client.Message{})
@@ -166,9 +174,9 @@ func (c *cluster) sendEveryKind(app *client.Client, g *simcluster.Group, topic, 
 	c.open = append(c.open, half(message.FlagCommit))
 }
 
-func (c *cluster) invoke(ctx context.Context, app *client.Client, g *simcluster.Group, code int32, h protocol.Header) {
+func (c *cluster) invoke(ctx context.Context, app *client.Client, g *simcluster.Group, code int32, h protocol.Header, body ...byte) {
 	c.T.Helper()
-	_, err := app.Invoke(ctx, g.Leader().Address, code, h, nil)
+	_, err := app.Invoke(ctx, g.Leader().Address, code, h, body)
 	c.Must(err)
 }
 
@@ -192,50 +200,26 @@ func (c *cluster) consume(app *client.Client, q client.Queue, group string) {
 }
 
 func (c *cluster) measure() (s size) {
-	var onDisks int64
+	synctest.Wait()
 	for _, n := range c.Nodes {
-		c.Must(n.Disk.SyncAll("/")) // a simulated disk keeps removed files until then
-		total, free, err := n.Disk.Usage("/")
-		c.Must(err)
-		onDisks += (total - free) * 19 / 16 // the allocator rounds a simulated page up to 4,864 bytes
-		c.addFiles(&s, n, simcluster.DataDir)
+		c.Must(filepath.Walk(n.RealDir, func(name string, info fs.FileInfo, err error) error {
+			switch s.files++; {
+			case err != nil || info.IsDir():
+			case filepath.Ext(name) == ".db": // mostly reserved space, which would hide the others
+				s.databaseBytes += info.Size()
+			default:
+				s.fileBytes += info.Size()
+			}
+			return err
+		}))
 	}
 	for _, g := range c.Groups {
-		s.snapshots += g.Leader().Broker().Node().SnapshotBytes()
-		for _, e := range g.State().Events(0) {
-			s.history += int64(len(fmt.Sprint(*e)))
-		}
-		_, changes := g.State().Catalog().Changes(0)
-		for _, rec := range append(changes, g.State().CatalogCopy().Records("")...) {
-			if isHistory(rec) {
-				s.history += int64(len(rec.Kind)+len(rec.Scope)+len(rec.Name)+len(rec.Value)) + historyBytes
-			}
-		}
+		s.newestSnapshots += g.Leader().Broker().Node().SnapshotBytes()
 	}
 	var memory runtime.MemStats
 	runtime.GC()
 	runtime.GC() // empties the pools
 	runtime.ReadMemStats(&memory)
-	s.heap, s.goroutines = int64(memory.HeapAlloc)-onDisks, runtime.NumGoroutine()
+	s.heap, s.goroutines = int64(memory.HeapAlloc), int64(runtime.NumGoroutine())
 	return s
-}
-
-func isHistory(rec *state.CatalogRecord) bool {
-	return rec.Value == "" || path.Dir(rec.Kind) == "stamp" || rec.Kind == "consumerGroupDeletion" || rec.Kind == "subscriptionLifetime"
-}
-
-func (c *cluster) addFiles(s *size, n *simcluster.Node, name string) {
-	info, err := n.Disk.Stat(name)
-	c.Must(err)
-	if s.files++; !info.IsDir() {
-		if path.Base(path.Dir(path.Dir(name))) != "images" {
-			s.fileBytes += info.Size()
-		}
-		return
-	}
-	names, err := n.Disk.List(name)
-	c.Must(err)
-	for _, child := range names {
-		c.addFiles(s, n, path.Join(name, child))
-	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/historylimit"
 )
 
 const (
@@ -80,11 +81,12 @@ func (s *Server) stamps(records []*state.CatalogRecord) (stamps []*state.Catalog
 
 // surplusStamps returns the tombstones that bound the stamps of one kind.
 func surplusStamps(all []*state.CatalogRecord) (dropped []*state.CatalogRecord) {
-	if len(all) < stampsMax {
+	limit := historylimit.Count(stampsMax)
+	if len(all) < limit {
 		return nil
 	}
 	slices.SortFunc(all, func(a, b *state.CatalogRecord) int { return cmp.Compare(a.Revision, b.Revision) })
-	for _, rec := range all[:len(all)-stampsMax*9/10] {
+	for _, rec := range all[:len(all)-limit*9/10] {
 		dropped = append(dropped, tombstone(rec.CatalogKey))
 	}
 	return dropped

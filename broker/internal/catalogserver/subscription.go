@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/historylimit"
 )
 
 // KindLifetime is the kind of the records that hold a Lifetime. They are named like those of KindSubscription, whose
@@ -98,7 +99,7 @@ func withoutOldestEnds(stored func(kind string) []*state.CatalogRecord, records 
 		return records
 	}
 	ends := stored(KindLifetime)
-	if len(ends) < stampsMax { // which saves decoding them
+	if len(ends) < historylimit.Count(stampsMax) { // which saves decoding them
 		return records
 	}
 	ends = slices.DeleteFunc(ends, func(rec *state.CatalogRecord) bool { return !isEnd(rec) })

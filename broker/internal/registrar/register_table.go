@@ -9,6 +9,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/historylimit"
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -41,7 +42,7 @@ type topicChange struct {
 
 // NewTopicLog returns an empty log of topic changes that starts at the current version of the table in st.
 func NewTopicLog(st *state.State, settings *settings.Settings) *topicLog {
-	return &topicLog{state: st, settings: settings, NamesMax: changesMax, begin: st.TopicsVersion()}
+	return &topicLog{state: st, settings: settings, NamesMax: historylimit.Count(changesMax), begin: st.TopicsVersion()}
 }
 
 // Record is called on the Apply goroutine after the named topics were created, changed or deleted. Each of them raises
