@@ -45,7 +45,8 @@ func (r *release) image(name, dockerfile string, stages []stage, base func(arch 
 		"org.opencontainers.image.revision": r.commit,
 		"org.opencontainers.image.licenses": "Apache-2.0",
 	}
-	index := mutate.IndexMediaType(empty.Index, types.OCIImageIndex)
+	index := mutate.IndexMediaType(empty.Index, types.DockerManifestList) // Podman reads the health check only from Docker's types
+	var forDocker []dockerManifest
 	for _, s := range stages {
 		entries, err := base(s.arch)
 		if err != nil {
@@ -55,6 +56,11 @@ func (r *release) image(name, dockerfile string, stages []stage, base func(arch 
 		if err != nil {
 			return err
 		}
+		listed, err := dockerManifestOf(img, name+":"+r.version, s.arch, len(forDocker) == 0)
+		if err != nil {
+			return err
+		}
+		forDocker = append(forDocker, listed)
 		index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: img, Descriptor: v1.Descriptor{Platform: &v1.Platform{OS: "linux", Architecture: s.arch}}})
 	}
 	dir := filepath.Join(r.work, name+"_image")
@@ -73,11 +79,41 @@ func (r *release) image(name, dockerfile string, stages []stage, base func(arch 
 	if err != nil {
 		return err
 	}
+	manifest, err := json.Marshal(forDocker)
+	if err != nil {
+		return err
+	}
+	entries = append(entries, entry{name: "manifest.json", mode: 0o644, data: manifest})
 	var all bytes.Buffer
 	if err := writeTar(&all, r.time, entries); err != nil {
 		return err
 	}
 	return os.WriteFile(filepath.Join(r.files, fmt.Sprintf("%s_%s_image.tar", name, r.version)), all.Bytes(), 0o644)
+}
+
+// dockerManifest is an item of manifest.json, which docker load reads unless the engine has the containerd image store.
+type dockerManifest struct {
+	Config   string
+	RepoTags []string
+	Layers   []string
+}
+
+// dockerManifestOf lists an image under the tag TAG-ARCH. Such an engine has one image for each tag, so only the first
+// architecture gets the plain tag too.
+func dockerManifestOf(img v1.Image, tag, arch string, isFirst bool) (dockerManifest, error) {
+	m, err := img.Manifest()
+	if err != nil {
+		return dockerManifest{}, err
+	}
+	blob := func(h v1.Hash) string { return "blobs/" + h.Algorithm + "/" + h.Hex }
+	listed := dockerManifest{Config: blob(m.Config.Digest), RepoTags: []string{tag + "-" + arch}}
+	if isFirst {
+		listed.RepoTags = append(listed.RepoTags, tag)
+	}
+	for _, layer := range m.Layers {
+		listed.Layers = append(listed.Layers, blob(layer.Digest))
+	}
+	return listed, nil
 }
 
 // imageOf has one layer: the entries, the program and the licences.
@@ -96,11 +132,11 @@ func (r *release) imageOf(s stage, settings v1.Config, entries []entry) (v1.Imag
 		return nil, err
 	}
 	open := func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(files.Bytes())), nil }
-	layer, err := tarball.LayerFromOpener(open, tarball.WithMediaType(types.OCILayer))
+	layer, err := tarball.LayerFromOpener(open, tarball.WithMediaType(types.DockerLayer))
 	if err != nil {
 		return nil, err
 	}
-	base := mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON)
+	base := mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.DockerManifestSchema2), types.DockerConfigJSON)
 	img, err := mutate.AppendLayers(base, layer)
 	if err != nil {
 		return nil, err

@@ -8,6 +8,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/google/go-containerregistry/pkg/name"
+	"github.com/google/go-containerregistry/pkg/v1/tarball"
+	"github.com/google/go-containerregistry/pkg/v1/types"
 )
 
 // TestTheImageIsThatOfTheDockerfile: whoever builds with docker gets the same settings.
@@ -57,5 +61,38 @@ func TestTheRocketMQImageFindsItsEntryPoint(t *testing.T) {
 	if at[path.Join(c.WorkingDir, c.Entrypoint[0])].mode != 0o755 || at[path.Join(c.WorkingDir, "../libexec/mqbroker")].link != "/raftmq" ||
 		at["/home/rocketmq/store"].owner != rocketMQUser || at["/home"].owner != 0 {
 		t.Errorf("%+v\n%+v", c, entries)
+	}
+}
+
+// Docker without the containerd image store reads only manifest.json, and Podman finds a health check only under
+// Docker's media types.
+func TestEveryEngineCanLoadTheImage(t *testing.T) {
+	r := &release{source: "../..", work: t.TempDir(), files: t.TempDir(), version: "1.0.0"}
+	var stages []stage
+	for _, arch := range []string{"amd64", "arm64"} {
+		s := stage{os: "linux", arch: arch, dir: t.TempDir()}
+		for _, file := range []string{"raftmq", "LICENSE", "LICENSES-OF-PARTS"} {
+			if err := os.WriteFile(filepath.Join(s.dir, file), []byte(arch), 0o644); err != nil {
+				t.Fatal(err)
+			}
+		}
+		stages = append(stages, s)
+	}
+	if err := r.plainImage(stages); err != nil {
+		t.Fatal(err)
+	}
+	for text, arch := range map[string]string{"raftmq:1.0.0": "amd64", "raftmq:1.0.0-amd64": "amd64", "raftmq:1.0.0-arm64": "arm64"} {
+		tag, _ := name.NewTag(text)
+		img, err := tarball.ImageFromPath(filepath.Join(r.files, "raftmq_1.0.0_image.tar"), &tag)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if c, err := img.ConfigFile(); err != nil || c.Architecture != arch || c.Config.Healthcheck == nil {
+			t.Errorf("%s: %+v, %v", tag, c, err)
+		}
+	}
+	index, err := os.ReadFile(filepath.Join(r.work, "raftmq_image", "index.json"))
+	if err != nil || !strings.Contains(string(index), string(types.DockerManifestList)) {
+		t.Errorf("index.json: %s, %v", index, err)
 	}
 }
