@@ -6,15 +6,11 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"sync"
 	"syscall"
 	"time"
 
 	"github.com/raftmq/raftmq/internal/errno"
 )
-
-// attemptDelay is the head start of an address over the next one. RFC 8305 recommends at least this.
-const attemptDelay = 100 * time.Millisecond
 
 // Dial opens a TCP connection to the first address of "host:port" that accepts one. net.Dialer gives each address of a
 // family at least 2 s, so within the timeouts of Raft it would never get past a dead one.
@@ -54,35 +50,13 @@ func (n network) connect(ctx context.Context, address string) (net.Conn, error) 
 	return conn, err
 }
 
-// race starts the next attempt when the one before it has failed or has had its head start.
+// race returns the first connection to one of ips, of which there is at least one.
 func (n network) race(ctx context.Context, ips []net.IPAddr, port string) (net.Conn, error) {
-	ctx, won := context.WithCancel(ctx)
-	defer won()
-	winner, failures := make(chan net.Conn, 1), make([]error, len(ips))
-	var attempts sync.WaitGroup
-	for i := 0; i < len(ips) && len(winner) == 0; i++ {
-		ended := make(chan struct{})
-		attempts.Go(func() {
-			defer close(ended)
-			conn, err := n.dial(ctx, "tcp", net.JoinHostPort(ips[i].String(), port))
-			if failures[i] = err; err != nil {
-				return
-			}
-			select {
-			case winner <- conn:
-				won()
-			default:
-				conn.Close()
-			}
-		})
-		select {
-		case <-ended:
-		case <-time.After(attemptDelay):
-		}
-	}
-	attempts.Wait()
-	if len(winner) > 0 {
-		return <-winner, nil
+	conn, failures := Race(ctx, ips, func(ctx context.Context, ip net.IPAddr) (net.Conn, error) {
+		return n.dial(ctx, "tcp", net.JoinHostPort(ip.String(), port))
+	})
+	if conn != nil {
+		return conn, nil
 	}
 	for _, err := range failures {
 		if isSilence(err) { // invariant 3

@@ -1,5 +1,6 @@
 // Package resolve turns host names into addresses and connections. An answer of DNS may be stale, may change, and may
 // have several addresses, of which only some work. [Dial] connects to one of them, and [Servers] to each.
+// [Machines] recognizes the clients that come from them.
 //
 // # What it is not
 //

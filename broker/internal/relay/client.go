@@ -14,6 +14,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/internal/resolve"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -88,9 +89,6 @@ func (c *Client) isDead(group string, sent time.Time, err error) bool {
 	return errors.Is(err, remoting.ErrTimeout) && c.answeredAt[group].Before(sent)
 }
 
-// headStart is how long a dial may take before the next member is tried too.
-const headStart = 100 * time.Millisecond
-
 // open returns a stream to the first member of a broker group that accepts one, in the order of their addresses.
 func (c *Client) open(ctx context.Context, name string) (net.Conn, error) {
 	groups := c.options.Groups()
@@ -101,32 +99,11 @@ func (c *Client) open(ctx context.Context, name string) (net.Conn, error) {
 	g := groups[at]
 	ctx, cancel := context.WithTimeout(ctx, rpc.StreamDialTimeout)
 	defer cancel()
-	winner, errs := make(chan net.Conn, 1), make([]error, len(g.Addresses))
-	var dials sync.WaitGroup
-	for i := 0; i < len(g.Addresses) && len(winner) == 0; i++ {
-		ended := make(chan struct{})
-		dials.Go(func() {
-			defer close(ended)
-			stream, err := c.openAt(ctx, g, g.Addresses[i])
-			if errs[i] = err; err != nil {
-				return
-			}
-			select {
-			case winner <- stream:
-				cancel()
-			default:
-				stream.Close()
-			}
-		})
-		select {
-		case <-ended:
-		case <-time.After(headStart):
-		}
-	}
-	if dials.Wait(); len(winner) == 0 {
+	stream, errs := resolve.Race(ctx, g.Addresses, func(ctx context.Context, addr string) (net.Conn, error) { return c.openAt(ctx, g, addr) })
+	if stream == nil {
 		return nil, errors.Join(fmt.Errorf("no member of broker group %s accepts a stream", name), errors.Join(errs...))
 	}
-	return <-winner, nil
+	return stream, nil
 }
 
 func (c *Client) openAt(ctx context.Context, g Group, addr string) (net.Conn, error) {
