@@ -11,7 +11,7 @@
 // the function of one family: handle_broker.go (register 103, unregister 104, heartbeat 904, version 322), handle_route.go (105),
 // handle_admin.go (cluster, topic lists, write permission; roster.go: missing broker groups), handle_kv.go. They work on the table (table.go: who may register;
 // liveness.go: who has gone; views.go: what clients see) under the Server's mutex and answer at once. expiry.go runs the clock.
-// expected.go decides when a NameServer that has just started knows all broker groups.
+// expected.go decides when a NameServer that has just started knows all broker groups. dismiss.go sends clients to another NameServer.
 //
 // The KV configuration is stored by the catalog group, whose leader sends it here (kv.go). A change waits until that leader has replicated it (kv_writer.go).
 //

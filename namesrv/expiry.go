@@ -28,6 +28,7 @@ func (s *Server) expireLoop(ctx context.Context) {
 			return
 		case <-tick.C:
 			s.expire()
+			s.checkCutOff()
 		}
 	}
 }

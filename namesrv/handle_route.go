@@ -23,11 +23,11 @@ func (s *Server) route(r *remoting.Request) (*remoting.Command, error) {
 	if err := h.Decode(r.Ext); err != nil {
 		return nil, err
 	}
+	s.dismissIfStranded(r.Conn, h.Topic)
 	found, err := findRoute(s, h.Topic, askerOf(r), s.opts.doorsFor(r, h.Topic))
 	if err != nil {
 		return nil, err
 	}
-	s.dismissIfFenced(r.Conn, h.Topic)
 	return &remoting.Command{Ext: placementFields(s, h.Topic, r.Ext), Body: s.cache.encode(found)}, nil
 }
 

@@ -24,6 +24,7 @@ type Server struct {
 	kv      *kvService
 	clock   *awake.Clock
 	cache   *responseCache
+	conns   sync.Map // its keys are the open *remoting.Conn
 
 	mu struct {
 		sync.RWMutex
@@ -31,6 +32,7 @@ type Server struct {
 		expected expectation // until it is ready
 		started  time.Time   // of Run, by clock
 		ready    atomic.Bool // never false again: a NameServer can be new only once. Readers set it
+		cutOff   bool        // see checkCutOff
 
 		// routedGroups is how many broker groups have a member and their leader's topics. A departure counts at the next scan.
 		routedGroups int
@@ -67,13 +69,20 @@ func New(o Options) (*Server, error) {
 func (s *Server) Run(ctx context.Context) error {
 	s.mu.Lock()
 	s.mu.started = s.clock.Now()
+	if len(s.opts.Groups) > 0 && s.opts.ReadyAfter > 0 { // it waits for their leaders no longer than its clients do
+		s.mu.table.firstLeaderDue = s.mu.started.Add(s.opts.ReadyAfter)
+	}
 	s.mu.Unlock()
 	server := remoting.NewServer(remoting.ServerOptions{
 		Handler: remoting.HandlerFunc(s.serve),
 		Limits:  s.opts.Limits,
 		OnLimit: s.opts.OnLimit,
 		Logger:  s.logger,
-		OnClose: func(c *remoting.Conn) { s.connClosed(c.ID()) },
+		OnOpen:  func(c *remoting.Conn) { s.conns.Store(c, nil) },
+		OnClose: func(c *remoting.Conn) {
+			s.conns.Delete(c)
+			s.connClosed(c.ID())
+		},
 	})
 	serving, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()

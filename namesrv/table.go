@@ -33,6 +33,9 @@ type table struct {
 	kvGroups  kvGroupNames
 	hadLeader bool            // any leader has registered since the table was last empty
 	retired   map[string]bool // CLUSTER/NAME of the broker groups that any remembered group calls retired
+
+	leaderDue      time.Time // see expectLeader; zero until a broker has registered
+	firstLeaderDue time.Time // stands in for it until then; zero if no broker group is expected
 }
 
 // group is one broker group. It is remembered after its last member has gone, so that its term outlives expiry
@@ -315,6 +318,7 @@ func (t *table) enter(now time.Time, g *group, r *registration) (changed bool) {
 	m.contact, m.ticket, m.roster = r.contact, r.claim.Ticket, r.roster
 	m.addr, m.haAddr, m.views, m.id, m.term, m.version, m.timeout = r.addr, r.haAddr, r.views, r.id, r.version.state, r.version, r.timeout
 	t.liveness.renew(now, m, r.conn)
+	t.expectLeader(now, m)
 	if routesChanged {
 		t.index.groupChanged(g)
 	}
