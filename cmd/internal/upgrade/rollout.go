@@ -30,8 +30,9 @@ func NewCheckRollout(env command.Environment) *cobra.Command {
 		Use:   "check-rollout -c FILE",
 		Short: "Wait until a StatefulSet can restart the nodes without stopping a broker group",
 		Long: `A StatefulSet replaces its pods from the last to the first. It waits for those that it has replaced, but not
-for the others. This command waits until every broker group would keep its majority throughout. The job of the
-Helm chart runs it before an upgrade. The exit code is 3 if that takes longer than --timeout.
+for the others, unless Kubernetes has the feature MaxUnavailableStatefulSet on. This command assumes that it is
+off, and waits until every broker group would keep its majority throughout. The job of the Helm chart runs it
+before an upgrade. The exit code is 3 if that takes longer than --timeout.
 
 So that an upgrade can repair a cluster, the command ignores a broker group that shows no leader for 10 s. It
 also ignores one with fewer than three voters, and checks nothing if the cluster file does not exist yet.`,

@@ -115,6 +115,8 @@ func (s *Store) explainResponse(r minio.ErrorResponse) error {
 		return misconfigured("the region or the endpoint is wrong; the bucket is in " + cmp.Or(r.Region, "another region"))
 	case "SecondLevelDomainForbidden", "PathStyleDomainForbidden": // OSS, COS
 		return misconfigured(`the store needs addressing = "virtual-host"`)
+	case "PublicEndpointForbidden": // OSS
+		return misconfigured("this account may not use the public endpoint; from within the bucket's region, use https://oss-REGION-internal.aliyuncs.com")
 	case "NotImplemented":
 		return misconfigured("the store lacks a necessary feature, such as conditional writes with If-None-Match")
 	case "BadDigest", "InvalidDigest", "XAmzContentSHA256Mismatch":

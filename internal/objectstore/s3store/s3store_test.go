@@ -89,6 +89,7 @@ func TestErrorResponses(t *testing.T) {
 		{400, "ExpiredToken", "session token", true},
 		{403, "RequestTimeTooSkewed", "clocks", true},
 		{400, "AuthorizationHeaderMalformed", "region", true},
+		{400, "PublicEndpointForbidden", "-internal.aliyuncs.com", true},
 		{501, "NotImplemented", "conditional writes", true},
 	} {
 		for method, call := range calls {

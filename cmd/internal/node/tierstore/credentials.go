@@ -3,6 +3,7 @@ package tierstore
 import (
 	"cmp"
 	"crypto/x509"
+	"fmt"
 	"os"
 	"strings"
 
@@ -28,7 +29,21 @@ func credentialsOf(t config.Tier, roots *x509.CertPool) (keys s3store.Keys, sour
 			source = func() (s3store.Keys, error) { return loadKeys(t) }
 		}
 	}
+	if speaksAWS := t.Credentials == "web-identity" || t.Credentials == "instance-role"; speaksAWS && err == nil && stsEndpoint(t) == t.Endpoint {
+		source = outsideAWS(source)
+	}
 	return keys, source, err
+}
+
+// outsideAWS explains the failures of a source that uses the protocols of AWS for another store.
+func outsideAWS(source s3store.Source) s3store.Source {
+	return func() (s3store.Keys, error) {
+		keys, err := source()
+		if err != nil {
+			err = fmt.Errorf("%w; this source uses the protocols of AWS, so with OSS, COS or Google Cloud Storage, use key files", err)
+		}
+		return keys, err
+	}
 }
 
 func loadKeys(t config.Tier) (keys s3store.Keys, err error) {
