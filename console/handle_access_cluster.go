@@ -94,7 +94,7 @@ func (h *accessHandler) applyEverywhere(r *http.Request, change admin.Operation)
 				watches[group] = watchAccess(i)
 			}
 		}
-		results := in.Each(ctx, change)
+		results := in.Change(ctx, change)
 		for _, group := range results.Names(admin.Done) {
 			if await := watches[group]; await != nil {
 				await(ctx)

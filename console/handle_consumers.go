@@ -197,7 +197,7 @@ func (h *consumerHandler) deleteConsumer(r *http.Request, _ struct{}) (change, e
 	}
 	return func(ctx context.Context, in targets) admin.Results {
 		remove := admin.DeleteGroup(name, admin.Keep{Elsewhere: !in.whole})
-		return in.Each(ctx, func(ctx context.Context, leader admin.Leader) error {
+		return in.Change(ctx, func(ctx context.Context, leader admin.Leader) error {
 			err := remove(ctx, leader)
 			if err != nil && !errors.Is(err, admin.ErrDeadLettersKept) {
 				return err

@@ -82,7 +82,7 @@ func putQuota(r *http.Request, rates quotaRates) (change, error) {
 			return err
 		})
 		if exists.Load() {
-			return in.Each(ctx, admin.Request(admin.CodeSetQuota, &admin.QuotaHeader{Subject: subject.String(), Limits: limits}, nil))
+			return in.Change(ctx, admin.Request(admin.CodeSetQuota, &admin.QuotaHeader{Subject: subject.String(), Limits: limits}, nil))
 		}
 		why := asked.Err()
 		if why == nil {
@@ -101,6 +101,6 @@ func deleteQuota(r *http.Request, _ struct{}) (change, error) {
 		return nil, badParameter{"subject", err}
 	}
 	return func(ctx context.Context, in targets) admin.Results {
-		return in.Each(ctx, admin.Request(admin.CodeDeleteQuota, &admin.QuotaHeader{Subject: subject.String()}, nil))
+		return in.Change(ctx, admin.Request(admin.CodeDeleteQuota, &admin.QuotaHeader{Subject: subject.String()}, nil))
 	}, nil
 }

@@ -31,7 +31,7 @@ func (h *consumerHandler) unsubscribe(r *http.Request, _ struct{}) (change, erro
 		return nil, badParameter{"topic", err}
 	}
 	return func(ctx context.Context, in targets) admin.Results {
-		return in.Each(ctx, func(ctx context.Context, leader admin.Leader) error {
+		return in.Change(ctx, func(ctx context.Context, leader admin.Leader) error {
 			if err != nil { // the check has failed, so nothing is changed
 				return err
 			}

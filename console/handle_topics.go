@@ -191,7 +191,7 @@ func deleteTopic(r *http.Request, _ struct{}) (change, error) {
 	name := r.PathValue("topic")
 	return func(ctx context.Context, in targets) admin.Results {
 		reach := admin.Reach(in.whole && !strings.HasPrefix(name, "%LMQ%")) // light queues are not in the catalog
-		results := in.Each(ctx, admin.DeleteTopic(name, reach))
+		results := in.Change(ctx, admin.DeleteTopic(name, reach))
 		for _, group := range results.Names(admin.Done) {
 			awaitApplied(ctx, in.inspector(group), func(i *broker.Inspector) bool { return i.Topic(name) == nil })
 		}

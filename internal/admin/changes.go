@@ -37,7 +37,7 @@ func DeleteTopic(topic string, reach Reach) Operation {
 func RemoveTopic(ctx context.Context, c *client.Client, cluster, topic string) error {
 	leaders, err := Registered(ctx, c, cluster)
 	if err == nil {
-		err = EachLeader(ctx, leaders.All, Policy{}, DeleteTopic(topic, WholeCluster)).Err() // the client follows a fail-over
+		err = Leaders{All: leaders.All}.Change(ctx, DeleteTopic(topic, WholeCluster)).Err() // the client follows a fail-over
 	}
 	if err != nil {
 		return fmt.Errorf("delete topic %s: %w", topic, err)
@@ -97,7 +97,10 @@ func (l Leaders) PutGroup(ctx context.Context, c GroupChange, done func(in Leade
 			return err
 		})
 	}
-	return l.Each(ctx, func(ctx context.Context, leader Leader) error {
+	check := func(int) ChangeCheck {
+		return ChangeCheck{Groups: []protocol.SubscriptionGroupConfig{c.apply(*cmp.Or(example, &c.Defaults))}}
+	}
+	return l.change(ctx, check, func(ctx context.Context, leader Leader) error {
 		was, err := readGroup(ctx, leader, c.Defaults.GroupName)
 		if err != nil {
 			return err

@@ -87,7 +87,7 @@ func ChangeAll(ctx context.Context, c *client.Client, cluster string, op Operati
 		if err != nil {
 			return err
 		}
-		return leaders.Each(ctx, op).ChangeErr()
+		return leaders.Change(ctx, op).ChangeErr()
 	})
 }
 

@@ -26,14 +26,29 @@ func newChangeChecker(d *Deps) *changeChecker {
 }
 
 func (h *changeChecker) Rules() []rpc.Rule {
-	return []rpc.Rule{{Code: admin.CodeCheckChanges, Name: "CHECK_CHANGES", Class: protocol.Admin, Needs: rpc.OnCluster(access.Get),
+	return []rpc.Rule{{Code: admin.CodeCheckChanges, Name: "CHECK_CHANGES", Class: protocol.Admin, Needs: needsForCheck,
 		Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: h.check}}
+}
+
+func isPreflight(r *rpc.Request) bool {
+	_, is := r.Ext.Get(admin.FieldPreflight)
+	return is
+}
+
+// needsForCheck requires nothing for a preflight, because checkEach asks for the permission on each of its subjects.
+func needsForCheck(r *rpc.Request, need rpc.Require) {
+	if !isPreflight(r) {
+		need(rpc.ClusterResource, access.Get)
+	}
 }
 
 func (h *changeChecker) check(r *rpc.Request) error {
 	var c admin.ChangeCheck
 	if err := json.Unmarshal(r.Body, &c); err != nil {
 		return rpc.Refuse(rpc.ErrBadParameter, "request does not decode: %s", err)
+	}
+	if isPreflight(r) {
+		c = admin.ChangeCheck{Topics: c.Topics, Groups: c.Groups, NewTopics: min(c.NewTopics, len(c.Topics))}
 	}
 	if n := len(c.Topics) + len(c.Groups) + len(c.Users) + len(c.Deletions) + len(c.Overrides); n > listMax {
 		return rpc.Refuse(rpc.ErrBadParameter, "%d changes in one list, at most %d", n, listMax)
@@ -43,7 +58,7 @@ func (h *changeChecker) check(r *rpc.Request) error {
 			return err
 		}
 	}
-	if err := h.creator.CheckRoom(c.NewTopics); err != nil {
+	if err := h.creator.CheckRoom(c.NewTopics); err != nil && !isPreflight(r) {
 		return err
 	}
 	body, _ := json.Marshal(h.checkEach(r, &c)) // plain structs always encode
@@ -66,6 +81,9 @@ func (h *changeChecker) checkEach(r *rpc.Request, c *admin.ChangeCheck) admin.Ch
 	for _, t := range c.Topics {
 		if on := rpc.TopicResource(t.TopicName); may(on, access.Create|access.Update) {
 			_, err := h.topics.wanted(r, &t, attributeText(t.Attributes))
+			if err == nil && isPreflight(r) {
+				err = h.creator.CheckRoom(c.NewTopics)
+			}
 			passes(on.String(), err)
 		}
 	}

@@ -54,6 +54,9 @@ func (c *cluster) reset(ctx context.Context, group string, scope admin.Scope, to
 			return nil, false, fmt.Errorf("%w\nno offsets were set; finish with raftmq group create %s, then reset it again", err, shell.Quote(group))
 		}
 	}
+	if err := admin.PreflightMoves(ctx, c.client, moves); err != nil {
+		return nil, false, err
+	}
 	return moves, isNew, admin.ApplyReset(ctx, c.admin, group, scope, moves, to)
 }
 
@@ -75,6 +78,9 @@ func (c *cluster) replay(ctx context.Context, group string, scope admin.Scope, d
 	case len(moves)+len(light) == 0:
 		return nil, fmt.Errorf("%s has no skipped messages to replay; raftmq group describe %[1]s lists them", shell.Quote(group))
 	case !dry:
+		if err := admin.PreflightMoves(ctx, c.client, append(moves, light...)); err != nil {
+			return nil, err
+		}
 		err = errors.Join(admin.ApplyReset(ctx, c.admin, group, scope, moves, admin.Target{Skipped: true}), c.applyLight(ctx, group, light))
 	}
 	return append(moves, light...), err

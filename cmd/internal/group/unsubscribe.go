@@ -76,5 +76,5 @@ func unsubscribe(ctx context.Context, c *client.Client, group, topic string, dry
 	if err != nil || dry {
 		return was, err
 	}
-	return was, leaders.Each(ctx, admin.Unsubscribe(group, topic)).ChangeErr()
+	return was, leaders.Change(ctx, admin.Unsubscribe(group, topic)).ChangeErr()
 }

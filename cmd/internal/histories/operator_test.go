@@ -41,6 +41,36 @@ func TestEveryBrokersMachineMayAdminister(t *testing.T) {
 	})
 }
 
+func TestAChangeThatOneBrokerGroupWouldRefuseIsMadeInNone(t *testing.T) {
+	onIdleCluster(t, plan{}, func(h *history) {
+		token, err := h.config.Admin.LoadToken()
+		h.Must(err)
+		h.Pass(40 * time.Second) // the leaders spread
+		h.must("topic create kept")
+		h.must("topic produce kept -m hello")
+		h.must("group create readers")
+		h.must("group reset readers --topic kept --to first")
+		allowed := h.config.Admin.Allow
+		for _, n := range h.nodes {
+			h.config.Admin.Allow = nil
+			h.mustReload("admin.allow", string(token), n)
+			for _, line := range []string{"topic create orders", "topic update kept --queues 16", "topic delete kept --yes", "group create billing",
+				"group delete readers --yes", "group reset readers --topic kept --to last"} {
+				h.refuses("nothing was changed", "%s", line)
+			}
+			h.refuses("admin.allow", "user create shop --password-file %s", h.passwordFile())
+			h.config.Admin.Allow = allowed
+			h.mustReload("admin.allow", string(token), n)
+		}
+		lists := h.must("topic list") + h.must("group list") + h.must("user list")
+		for name, want := range map[string]bool{"kept": true, "readers": true, "orders": false, "billing": false, "shop": false} {
+			if strings.Contains(lists, name) != want {
+				h.T.Errorf("%s was changed:\n%s", name, lists)
+			}
+		}
+	})
+}
+
 func TestCommandsIncludeNodesWithoutMembers(t *testing.T) {
 	onIdleCluster(t, plan{}, func(h *history) {
 		h.growTo(4)

@@ -48,7 +48,7 @@ func (c *call) targets(ctx context.Context) (l admin.Leaders, err error) {
 // change runs an operation on the targets. After each success it prints the address between before and after.
 func (c *call) change(ctx context.Context, op admin.Operation, before, after string) error {
 	leaders, err := c.targets(ctx)
-	results := leaders.Each(ctx, op)
+	results := leaders.Change(ctx, op)
 	for _, result := range results {
 		if result.Err == nil {
 			c.printf("%s%s%s\n", before, c.client.LeaderNow(result.Name), after)

@@ -126,7 +126,7 @@ func (o *topicTrimCommand) trim(cmd *cobra.Command, c *client.Client) error {
 	for _, broker := range slices.Sorted(maps.Keys(ends)) {
 		leaders.All = append(leaders.All, admin.RegisteredLeader(c, "", broker))
 	}
-	err := leaders.Each(cmd.Context(), o.moves.Apply(o.scope.Topic)).ChangeErr()
+	err := leaders.Change(cmd.Context(), o.moves.Apply(o.scope.Topic)).ChangeErr()
 	if err == nil {
 		err = o.print(cmd)
 	}

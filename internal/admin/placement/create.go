@@ -85,7 +85,7 @@ func (c Cluster) grow(ctx context.Context, s *survey, change client.TopicChange,
 	for _, group := range slices.Concat(present, added) { // the first is the example for the new ones
 		leaders = append(leaders, s.leaders[group])
 	}
-	return c.Client.Admin().ChangeTopic(ctx, leaders, change)
+	return c.changeTopic(ctx, leaders, change)
 }
 
 // checkGrowth returns an error if an existing topic must not get queues in more broker groups.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -81,8 +82,45 @@ func (c Cluster) putUnplaced(ctx context.Context, change client.TopicChange, whe
 			}
 		}
 	}
-	changed, err := c.Client.Admin().ChangeTopic(ctx, all, change)
+	changed, err := c.changeTopic(ctx, all, change)
 	return changed, errors.Join(err, missing)
+}
+
+// changeTopic is [client.Admin.ChangeTopic], but changes no broker group if another would refuse.
+func (c Cluster) changeTopic(ctx context.Context, addrs []string, change client.TopicChange) ([]client.TopicChanged, error) {
+	if len(addrs) > 1 {
+		plan, err := c.Client.Admin().PlanTopic(ctx, addrs, change)
+		if err != nil {
+			return nil, err
+		}
+		var leaders []admin.Leader
+		var checks []admin.ChangeCheck
+		for _, t := range plan {
+			if t.Was == nil || change.Attributes != "" || !hasAll(t.Was, change) {
+				leaders, checks = append(leaders, admin.LeaderAt(c.Client, t.Addr)), append(checks, checkOf(change, t))
+			}
+		}
+		if err := admin.Preflight(ctx, leaders, func(i int) admin.ChangeCheck { return checks[i] }); err != nil {
+			return nil, fmt.Errorf("topic %s: %w", change.Name, err)
+		}
+	}
+	return c.Client.Admin().ChangeTopic(ctx, addrs, change)
+}
+
+// checkOf returns the check for the request that makes a planned change.
+func checkOf(change client.TopicChange, t client.TopicChanged) admin.ChangeCheck {
+	wanted := t.Is
+	wanted.Attributes = map[string]string{}
+	for part := range strings.SplitSeq(change.Header(&t).Attributes, ",") {
+		name, value, _ := strings.Cut(strings.TrimSpace(part), "=")
+		delete(wanted.Attributes, "+"+strings.TrimLeft(name, "+-")) // the last mention counts
+		wanted.Attributes[name] = value
+	}
+	check := admin.ChangeCheck{Topics: []protocol.TopicConfig{wanted}}
+	if t.Was == nil {
+		check.NewTopics = 1
+	}
+	return check
 }
 
 // createCompacted creates a compacted topic with a fixed layout over all active broker groups.
