@@ -106,6 +106,10 @@ type Options struct {
 	// BrokerHosts are the machines of the cluster's brokers. Their clients may administer the cluster through their own
 	// broker anyway, so this one serves their admin requests too.
 	BrokerHosts []netip.Addr
+	// IsBrokerHost recognizes further such machines, whose addresses change. It must not block. Optional.
+	IsBrokerHost func(netip.Addr) bool
+	// AdminAdvice ends the refusal of any other client's admin request: it says how to get such a request served. Optional.
+	AdminAdvice string
 
 	// AdminLogin admits the admin requests of super users instead of those from certain addresses. Reload applies it.
 	AdminLogin bool

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/raftmq/raftmq/broker/internal/auth"
@@ -9,12 +10,13 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// adminRefusals has the end of the sentence that refuses a request. No request awaits the users here: serve keeps it in
-// the gate until they are known.
-var adminRefusals = map[adminaccess.Verdict]string{
-	adminaccess.NeedsSuperUser: "needs the credentials of a super user, because admin.require_login is set; raftmq user create NAME --super creates one",
-	adminaccess.NeedsTrust: "is served to clients on the broker's machine; admin.allow of the broker opens it to a network: " +
-		"add the client's address there, and run systemctl reload raftmq-broker",
+// adminRefusal returns the end of the sentence that refuses a request. No request awaits the users here: serve keeps it
+// in the gate until they are known.
+func (d *Dispatcher) adminRefusal(verdict adminaccess.Verdict) string {
+	if verdict == adminaccess.NeedsSuperUser {
+		return "needs the credentials of a super user, because admin.require_login is set; raftmq user create NAME --super creates one"
+	}
+	return "is served to clients on the broker's machine or in admin.allow; " + cmp.Or(d.AdminAdvice, "add the client's address there")
 }
 
 // admit returns an error if r, which has been authenticated, is for administrators and its client is none. A forwarded
@@ -33,14 +35,14 @@ func (d *Dispatcher) admit(authorizer *auth.Authorizer, r *rpc.Request) error {
 	if verdict == adminaccess.Served {
 		return nil
 	}
-	why := adminRefusals[verdict]
+	why := d.adminRefusal(verdict)
 	if d.adminRefused.Allow(fmt.Sprint(r.Client.Addr(), r.Code)) {
 		d.logger.Warn("admin request refused", "code", r.Code, "client", r.Client.String())
 	}
 	if ofAdminCommand {
 		return rpc.Refuse(rpc.ErrNoPermission, "this request belongs to an admin command, so it %s", why)
 	}
-	return rpc.Refuse(rpc.ErrNoPermission, "request type %d %s", r.Code, why)
+	return rpc.Refuse(rpc.ErrNoPermission, "this request %s", why)
 }
 
 // IsAdministrator reports whether the client of an authenticated request may send admin requests to this member while
@@ -54,11 +56,19 @@ func (d *Dispatcher) adminRequest(r *rpc.Request) adminaccess.Request {
 	request := adminaccess.Request{
 		Mode:      adminaccess.ByAddress,
 		ForAdmins: true,
-		Trusted:   sameMachine(r.Client, r.Conn.LocalAddr()) || d.adminNetworks.Load().allows(r.Client),
+		Trusted:   d.trusts(r),
 		SuperUser: r.Account != nil && r.Account.Super,
 	}
 	if d.AdminLogin.Load() {
 		request.Mode = adminaccess.ByLogin
 	}
 	return request
+}
+
+// trusts reports whether the address of r's client makes it an administrator.
+func (d *Dispatcher) trusts(r *rpc.Request) bool {
+	if sameMachine(r.Client, r.Conn.LocalAddr()) || d.adminNetworks.Load().allows(r.Client) {
+		return true
+	}
+	return d.IsBrokerHost != nil && d.IsBrokerHost(r.Client.Addr())
 }

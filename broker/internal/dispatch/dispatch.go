@@ -36,6 +36,9 @@ type Dispatcher struct {
 	hosts         atomic.Pointer[networkHosts] // nil until the client views are resolved
 
 	AdminLogin atomic.Bool // admin requests need a super user instead of an address
+	// IsBrokerHost and AdminAdvice are those of broker.Options. Set them before serving.
+	IsBrokerHost func(netip.Addr) bool
+	AdminAdvice  string
 }
 
 // Member is what requests are served with once log and state are open.

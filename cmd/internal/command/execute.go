@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftmq/raftmq/cmd/internal/invocation"
 	"github.com/raftmq/raftmq/config"
 )
 
@@ -28,6 +29,9 @@ func Execute(ctx context.Context, root *cobra.Command, env Environment) error {
 		reportJSON(env.Stderr, cmd, err)
 	} else {
 		Report(env.Stderr, cmd, err)
+		if advice := invocation.MountAdvice(env.Environ, err); advice != "" {
+			fmt.Fprintln(env.Stderr, advice)
+		}
 	}
 	return err
 }

@@ -22,9 +22,10 @@ type reloaded struct {
 func newConfigReload(env command.Environment) *cobra.Command {
 	return command.WithJSON(&cobra.Command{
 		Use:   "reload DIRECTORY",
-		Short: "Reload the process of a systemd unit, and fail if it refuses the cluster file",
+		Short: "Reload the process of a systemd unit or container, and fail if it refuses the cluster file",
 		Long: `The systemd units run this for systemctl reload. It reaches the process through the unit's RuntimeDirectory. If
-that has no socket, it validates the cluster file in DIRECTORY, and sends SIGHUP to $MAINPID.`,
+that has no socket, it validates the cluster file in DIRECTORY, and sends SIGHUP to $MAINPID. In a container,
+run it with docker exec.`,
 		Example: "  raftmq config reload /etc/raftmq",
 		Args:    command.Usage(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {

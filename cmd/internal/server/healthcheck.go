@@ -24,7 +24,7 @@ func NewHealthcheck(env command.Environment) *cobra.Command {
 		Long: `Exit with 0 if every NameServer, broker and proxy in this container has become ready for clients, and otherwise
 print what they wait for. This is the health check of the container images. It needs no address or credentials:
 it finds the processes in the directory $` + process.HealthDirVariable + `, which the images set.`,
-		Example: "  docker exec CONTAINER /raftmq healthcheck",
+		Example: "  docker exec CONTAINER raftmq healthcheck",
 		Args:    command.Usage(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := output.Check(); err != nil {

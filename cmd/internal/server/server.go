@@ -111,6 +111,12 @@ func (o *serverCommand) base() config.Config {
 			g.Peers[0].Listen = at("0.0.0.0", o.clientPort) // an empty host would follow the advertised one
 		}
 	}
+	inside := at("127.0.0.1", o.clientPort)
+	listensEverywhere := o.listen == "0.0.0.0" || o.listen == "::" || (o.listen == "" && !config.IsLoopback(o.host))
+	if invocation.InContainer(o.settings.Env.Environ) && listensEverywhere && g.Peers[0].Client != inside {
+		// For docker exec. The advertised address leads nowhere from inside, or back in through the gateway, which may not administer.
+		g.Peers[0].Views = config.TableOf(map[string]string{"127.0.0.0/8": inside})
+	}
 	c.Brokers = []config.Broker{g}
 	return c
 }

@@ -2,6 +2,7 @@ package server
 
 import (
 	"encoding/json"
+	"maps"
 	"os"
 	"regexp"
 	"testing"
@@ -26,6 +27,26 @@ func TestServerListensOnTheAdvertisedHost(t *testing.T) {
 		at, _, _ := config.SplitAddress(c.Namesrv.Listen)
 		if err != nil || (at != "" && at != registers) || !config.IsLoopback(registers) {
 			t.Errorf("--host %s: the broker registers at %s, the NameServer listens at %s", host, c.Namesrv.Addrs[0], c.Namesrv.Listen)
+		}
+	}
+}
+
+func TestCommandsInsideTheContainerReachItsBroker(t *testing.T) {
+	image := []string{"RAFTMQ_HEALTH_DIR=/dev/shm/raftmq"}
+	for _, c := range []struct {
+		environ                       []string
+		host, listen, advertise, want string
+	}{
+		{image, "127.0.0.1", "0.0.0.0", "", ""},
+		{image, "127.0.0.1", "0.0.0.0", "127.0.0.1:20911", "127.0.0.1:10911"},
+		{image, "10.0.0.10", "", "", "127.0.0.1:10911"},
+		{image, "10.0.0.10", "172.17.0.2", "", ""},
+		{nil, "127.0.0.1", "0.0.0.0", "127.0.0.1:20911", ""},
+	} {
+		o := &serverCommand{host: c.host, listen: c.listen, advertise: c.advertise, clientPort: 10911}
+		o.settings.Env.Environ = c.environ
+		if got := maps.Collect(o.base().Brokers[0].Peers[0].Views.All())["127.0.0.0/8"]; got != c.want {
+			t.Errorf("%+v: clients on loopback are told %q", c, got)
 		}
 	}
 }

@@ -33,7 +33,8 @@ const (
 )
 
 // ErrNoSupervisor means that nothing has accepted a request to stop, which was therefore withdrawn.
-var ErrNoSupervisor = errors.New("the node does not run here with --supervise and the variable " + Variable + "; on a machine, use systemctl stop")
+var ErrNoSupervisor = errors.New("the node does not run here with --supervise and the variable " + Variable +
+	"; on a machine, use systemctl stop or docker stop")
 
 // Switch says whether the broker of a node is to run.
 type Switch struct{ dir string }

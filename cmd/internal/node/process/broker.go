@@ -156,6 +156,7 @@ func (m *members) services() []service {
 	if m.process.tierStore != nil {
 		all = append(all, service{"object store probe", m.process.probeTier})
 	}
+	all = append(all, service{"host names", m.process.followBrokerHosts})
 	return append(all, service{"start-up", m.announce}, service{"idle memory", m.process.releaseIdleMemory})
 }
 

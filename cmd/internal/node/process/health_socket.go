@@ -10,11 +10,13 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/raftmq/raftmq/cmd/internal/invocation"
 )
 
 // HealthDirVariable names the directory in which each serving process has a Unix socket for CheckHealth. The container
 // images set it, because their health check knows neither which processes run nor their ports.
-const HealthDirVariable = "RAFTMQ_HEALTH_DIR"
+const HealthDirVariable = invocation.HealthDirVariable
 
 const (
 	healthy       = "ready"

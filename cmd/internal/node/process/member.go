@@ -104,7 +104,7 @@ func (m *member) open() (err error) {
 	if err != nil {
 		return err
 	}
-	o.OnLimit = p.refusals.noteConnection
+	o.OnLimit, o.IsBrokerHost, o.AdminAdvice = p.refusals.noteConnection, p.namedHosts.Has, p.adminAdvice()
 	listeners := map[string]net.Listener{}
 	for _, at := range m.ports() {
 		ln, err := p.listen(at.name, at.address)

@@ -144,6 +144,9 @@ func (ms *members) advise(m *member, err error) error {
 	if len(ms.list()) > 1 {
 		next += " --group " + g.Name
 	}
+	if ms.process.inContainer {
+		next += "\nrun it with docker exec, or if this container stops, with docker run --volumes-from in the same network"
+	}
 	return fmt.Errorf("%w\nnothing was changed on disk; next step, while the other members serve: %s", err, next)
 }
 

@@ -1,10 +1,10 @@
 package process
 
 import (
+	"context"
 	"maps"
 	"net"
 	"net/netip"
-	"slices"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -42,6 +42,7 @@ func brokerOptions(c *config.Config, g *config.Broker, node string) (broker.Opti
 	for _, p := range g.Peers {
 		advertised[p.ID], views[p.ID] = p.Client, maps.Collect(p.Views.All())
 	}
+	hosts, _ := brokerHosts(c)
 	return broker.Options{
 		Cluster:           c.Cluster,
 		Name:              g.Name,
@@ -80,7 +81,7 @@ func brokerOptions(c *config.Config, g *config.Broker, node string) (broker.Opti
 		PullsParkedMax:    g.Limits.ParkedPulls,
 		AdminAllow:        c.Admin.Allow,
 		AdminLogin:        c.Admin.RequireLogin,
-		BrokerHosts:       brokerHosts(c),
+		BrokerHosts:       hosts,
 		BoundaryBytes:     int64(g.Store.BoundarySize),
 		Retention:         g.Store.KeepFor(),
 		DeleteAt:          deleteAt,
@@ -92,17 +93,34 @@ func brokerOptions(c *config.Config, g *config.Broker, node string) (broker.Opti
 	}, nil
 }
 
-// brokerHosts returns the IP addresses among the Raft hosts of all members. A client address may be that of a load
-// balancer, and the address of a name may have passed to another machine, so neither counts.
-func brokerHosts(c *config.Config) (hosts []netip.Addr) {
+// brokerHosts returns the Raft hosts of all members, divided into IP addresses and names. A client address does not
+// count, because it may be that of a load balancer.
+func brokerHosts(c *config.Config) (addresses []netip.Addr, names []string) {
+	seen := map[string]bool{}
 	for i := range c.Brokers {
 		for _, p := range c.Brokers[i].Peers {
-			if at, err := netip.ParseAddrPort(p.Raft); err == nil && !slices.Contains(hosts, at.Addr()) {
-				hosts = append(hosts, at.Addr())
+			host, _, err := config.SplitAddress(p.Raft)
+			if err != nil || seen[host] {
+				continue
+			}
+			seen[host] = true
+			if ip, err := netip.ParseAddr(host); err == nil {
+				addresses = append(addresses, ip)
+			} else {
+				names = append(names, host)
 			}
 		}
 	}
-	return hosts
+	return addresses, names
+}
+
+// followBrokerHosts keeps p.namedHosts up to date with DNS and with the node layout.
+func (p *process) followBrokerHosts(ctx context.Context) error {
+	p.namedHosts.Follow(ctx, func() []string {
+		_, names := brokerHosts(&p.current().Config)
+		return names
+	})
+	return nil
 }
 
 // catalogOptions name the first broker group of the cluster file, which holds the catalog. A machine without a member of that group may lack its secret.

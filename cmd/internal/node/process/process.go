@@ -25,6 +25,7 @@ import (
 	"github.com/raftmq/raftmq/internal/memory"
 	"github.com/raftmq/raftmq/internal/nodes/layout"
 	"github.com/raftmq/raftmq/internal/objectstore"
+	"github.com/raftmq/raftmq/internal/resolve"
 	"github.com/raftmq/raftmq/internal/throttle"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/internal/wait"
@@ -77,12 +78,18 @@ type process struct {
 	moved atomic.Pointer[config.Loaded]
 	// floatingAddresses is nil without floating addresses.
 	floatingAddresses *floatingService
+	// namedHosts recognizes the machines whose Raft addresses have host names.
+	namedHosts resolve.Machines
 	// startup says what the process waits for until it is ready.
 	startup startup
 	// healthDir is where the health socket goes; "" for none.
 	healthDir string
 	// inPod is the result of pod.Is.
 	inPod bool
+	// inContainer is the result of invocation.InContainer.
+	inContainer bool
+	// hasNoFile is set for raftmq server, which takes no cluster file.
+	hasNoFile bool
 	// digestsAtStart are from before any secret was read; nil outside a pod.
 	digestsAtStart secretDigests
 	// reloadSocket is where Reload reaches this process; "" for nowhere.
@@ -105,13 +112,14 @@ func newProcess(ctx context.Context, env invocation.Environment, c *config.Loade
 		inPod:    pod.Is(env.Environ),
 	}
 	p.rocketMQMetrics, p.healthDir = prometheus.NewRegistry(), invocation.EnvValue(env.Environ, HealthDirVariable)
-	if p.inPod {
+	if p.inContainer = !p.inPod && invocation.InContainer(env.Environ); p.inPod {
 		p.digestsAtStart = digestSecrets(&c.Config)
 	}
 	p.notifier.supervised, p.reloadSocket = ports.supervised, reloadSocket(env.Environ)
 	p.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), buildInfo(), &p.refusals)
 	p.memory = limitMemory(env.Environ, p.logger)
 	logWarnings(p.logger, c)
+	p.warnOfTrustedGateway()
 	p.logger.Info("effective configuration (non-default values)", "version", invocation.Version(), "config", string(config.Write(c.Config, config.Writing{Format: "yaml", OnlyChanged: true})))
 	return p, nil
 }

@@ -25,17 +25,22 @@ type reloadAnswer struct {
 	Error   string   `json:"error"`
 }
 
-// reloadSocket returns the socket in the RuntimeDirectory of one of raftmq's systemd units, or "" outside them.
+// reloadSocket returns the socket in the RuntimeDirectory of one of raftmq's systemd units or in a container's
+// directory for sockets, or "" elsewhere. If a container has several processes, the socket is that of the last one.
 func reloadSocket(environ []string) string {
 	if dir := invocation.EnvValue(environ, "RUNTIME_DIRECTORY"); strings.HasPrefix(filepath.Base(dir), "raftmq") {
 		return filepath.Join(dir, "reload.sock")
+	}
+	if invocation.InContainer(environ) { // in a subdirectory, because CheckHealth connects to every socket
+		return filepath.Join(invocation.EnvValue(environ, HealthDirVariable), "control", "reload.sock")
 	}
 	return ""
 }
 
 // serve reloads for each connection to socket. Unlike SIGHUP, that has an answer.
 func (r *reloader) serve(ctx context.Context, socket string) {
-	os.Remove(socket) // a crash leaves it behind
+	os.MkdirAll(filepath.Dir(socket), 0o755) // a failure shows below
+	os.Remove(socket)                        // a crash leaves it behind
 	err := serveAnswers(ctx, socket, func() string {
 		_, restart, err := r.reload()
 		answer := reloadAnswer{Restart: restart}
@@ -46,17 +51,18 @@ func (r *reloader) serve(ctx context.Context, socket string) {
 		return string(text)
 	})
 	if ctx.Err() == nil {
-		r.logger.Warn("systemctl reload cannot learn how a reload ends", "error", err)
+		r.logger.Warn("raftmq config reload cannot learn how a reload ends", "error", err)
 	}
 }
 
-// Reload has the process of the calling systemd unit reload, and returns the changed keys that need a restart.
+// Reload has the process of the calling systemd unit or container reload, and returns the changed keys that need a
+// restart.
 func Reload(environ []string) (restart []string, err error) {
 	socket := reloadSocket(environ)
 	if socket == "" && invocation.EnvValue(environ, "MAINPID") != "" {
 		return nil, ErrNoReloadSocket
 	} else if socket == "" {
-		return nil, errors.New("this command is for raftmq's systemd units; run systemctl reload, or send SIGHUP to the process")
+		return nil, errors.New("this command is for raftmq's systemd units and containers; run systemctl reload, or send SIGHUP to the process")
 	}
 	conn, err := net.DialTimeout("unix", socket, reloadTimeout)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/raftmq/raftmq/cmd/internal/invocation"
+	"github.com/raftmq/raftmq/config"
 )
 
 // ServerOptions are the options of RunServer.
@@ -27,7 +28,7 @@ func RunServer(ctx context.Context, o ServerOptions) error {
 	if err != nil {
 		return err
 	}
-	p.ports.opened = o.Listeners
+	p.ports.opened, p.hasNoFile = o.Listeners, true
 	if err := p.loadCertificates(o.Config.Node); err != nil {
 		return err
 	}
@@ -83,16 +84,25 @@ func (m *members) welcome(o ServerOptions) error {
 		line := readyLine{NameServer: namesrv, Broker: m.all[0].group.Peers[0].Client, GRPC: m.grpcAt, Admin: c.DialAdmin(m.node), Data: c.DataDir, PID: os.Getpid()}
 		return json.NewEncoder(out).Encode(line)
 	}
+	consoleURL := c.ConsoleURL(m.node)
+	consoleNote, last := "also /readyz and /metrics", "\nThe message is then at "+consoleURL+"/topics/TopicTest\n"
+	setUp, program := "  export NAMESRV_ADDR="+namesrv+"\n", "raftmq"
+	if m.process.inContainer {
+		setUp, program = "", "docker exec CONTAINER raftmq"
+		if host, _, _ := net.SplitHostPort(c.Admin.Listen); config.IsLoopback(host) {
+			consoleNote, last = "only inside the container; to publish it, set RAFTMQ_ADMIN_LISTEN=:8082 and RAFTMQ_ADMIN_TOKEN", ""
+		}
+	}
 	fmt.Fprint(out, "raftmq is ready.\n",
 		header("NameServer", namesrv),
 		header("Broker", m.all[0].group.Peers[0].Client+"  ("+m.all[0].group.Name+", one member, acknowledges after fsync)"),
 		header("gRPC", cmp.Or(m.grpcAt, "none, port 8081 is in use")+"  (for RocketMQ 5 gRPC clients)"),
-		header("Console", c.ConsoleURL(m.node)+"  (also /readyz and /metrics)"),
+		header("Console", consoleURL+"  ("+consoleNote+")"),
 		header("Data", c.MemberDir(m.node, m.all[0].group.Name)),
 		"\nTry, in another terminal:\n",
-		"  export NAMESRV_ADDR="+namesrv+"\n",
-		"  raftmq topic produce TopicTest -m hello && raftmq topic consume TopicTest --from first --count 1\n",
-		"\nThe message is then at "+c.ConsoleURL(m.node)+"/topics/TopicTest\n")
+		setUp,
+		"  "+program+" topic produce TopicTest -m hello && "+program+" topic consume TopicTest --from first --count 1\n",
+		last)
 	return nil
 }
 

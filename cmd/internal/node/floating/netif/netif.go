@@ -12,7 +12,7 @@ var ErrUnsupported = errors.New("floating addresses need Linux; use a load balan
 
 // CapabilityAdvice says how a broker gets the capabilities.
 const CapabilityAdvice = "with the package, copy /usr/share/doc/raftmq/examples/floating.conf into /etc/systemd/system/raftmq-broker.service.d/ " +
-	"and run systemctl daemon-reload"
+	"and run systemctl daemon-reload; in a container, use --network host --user 0 --cap-add NET_ADMIN"
 
 // Link is an open network interface.
 type Link interface {
