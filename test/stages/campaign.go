@@ -45,6 +45,7 @@ func search(full bool) []phase {
 			{name: "integrations", tests: &goTest{flags: "-timeout 30m -run TestIntegrations", packages: "./test/cluster", args: "-integrations"}},
 			{name: "transcripts", script: "go run ./test/manual"}, // on the default ports
 			{name: "rocketmq-image", script: "scripts/rocketmq-image.sh"},
+			{name: "docker", script: "scripts/docker.sh"},
 			{name: "kubernetes", script: "scripts/kubernetes.sh"},
 			{name: "fuzz", script: lessGC + "scripts/fuzz.sh " + seeds(20)},
 		}},

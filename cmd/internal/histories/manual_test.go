@@ -57,6 +57,9 @@ const logUpload = 12 * time.Second
 
 func TestManualHasNoUntestedBlock(t *testing.T) {
 	listed := []string{"Add a node 1", "Add a node 2", "Add a node 3"}
+	for _, n := range []string{"1", "2", "3"} { // scripts/docker.sh follows them
+		listed = append(listed, "Deploy containers on three machines "+n)
+	}
 	for _, p := range procedures {
 		listed = append(listed, p.blocks...)
 	}

@@ -20,13 +20,17 @@ class OrderTest {
 
     @Test
     void orderIsDelivered() throws Exception {
+        sendAndReceive(MQ.nameServer());
+    }
+
+    static void sendAndReceive(String nameServer) throws Exception {
         var received = new LinkedBlockingQueue<String>();
         var producer = new DefaultMQProducer("shop");
-        producer.setNamesrvAddr(MQ.nameServer());
+        producer.setNamesrvAddr(nameServer);
         producer.setSendMsgTimeout(30_000); // the first send loads many classes, which is slow on a busy machine
         producer.setMqClientApiTimeout(30_000);
         var consumer = new DefaultMQPushConsumer("billing");
-        consumer.setNamesrvAddr(MQ.nameServer());
+        consumer.setNamesrvAddr(nameServer);
         consumer.setMqClientApiTimeout(30_000);
         consumer.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);
         consumer.subscribe("orders", "*");
