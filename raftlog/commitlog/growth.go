@@ -3,6 +3,7 @@ package commitlog
 import (
 	"cmp"
 	"math"
+	"path/filepath"
 
 	"github.com/raftmq/raftmq/internal/vfs"
 )
@@ -23,7 +24,20 @@ const segmentsPerFreeSpace = 512
 
 // smallestSegment returns the size of the first segments of a log.
 func (o *Options) smallestSegment() int64 {
-	return min(cmp.Or(o.segmentBytesMin, vfs.InitialFileBytes(o.FS), defaultSegmentBytesMin), o.SegmentBytes)
+	return min(cmp.Or(o.segmentBytesMin, defaultSegmentBytesMin), o.SegmentBytes)
+}
+
+// fitSmallestSegment lowers the smallest size on a disk of less than 8 GiB, down to 1 MiB.
+func (o *Options) fitSmallestSegment() {
+	total, _, err := o.FS.Usage(o.Dir)
+	if err != nil { // a new log has no directory yet
+		total, _, err = o.FS.Usage(filepath.Dir(o.Dir))
+	}
+	size := int64(defaultSegmentBytesMin)
+	for err == nil && size > 1<<20 && size*segmentsPerFreeSpace > total {
+		size /= 2
+	}
+	o.segmentBytesMin = cmp.Or(o.segmentBytesMin, vfs.InitialFileBytes(o.FS), size)
 }
 
 // segmentSize returns the size of a new segment that may take logBytes of its log (see segmentShare), on a disk with

@@ -117,6 +117,17 @@ func TestSegmentSize(t *testing.T) {
 	}
 }
 
+func TestTheSmallestSegmentFitsTheDisk(t *testing.T) {
+	for diskMiB, wantMiB := range map[int64]int64{100: 1, 1024: 2, 8191: 8, 8192: 16, 1 << 20: 16} {
+		m := vfs.NewMem()
+		m.SetCapacity(diskMiB << 20)
+		o := Options{FS: m, Dir: "/log", SegmentBytes: 1 << 30}
+		if o.fitSmallestSegment(); o.smallestSegment() != wantMiB<<20 {
+			t.Errorf("a disk of %d MiB has segments of %d bytes, want %d MiB", diskMiB, o.smallestSegment(), wantMiB)
+		}
+	}
+}
+
 func TestNineIdleLogsFitOnASmallDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := vfs.NewMem()

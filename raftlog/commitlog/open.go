@@ -22,6 +22,7 @@ func Open(o Options) (*Log, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
 	}
+	o.fitSmallestSegment()
 	side, err := prepare(o)
 	if err != nil {
 		return nil, fmt.Errorf("log in %s: %w", o.Dir, err)

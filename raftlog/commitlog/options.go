@@ -46,7 +46,7 @@ type Options struct {
 	Group    UUID // seeds record checksums, in every segment header
 	Instance UUID // in every segment header
 	// SegmentBytes is the full size of a segment, which ends with the record that passes its size. While the log is shorter than this, segments are smaller,
-	// from 16 MiB on. Default 1 GiB, at most 2 GiB. Local; may change.
+	// from 16 MiB on, or less on a small disk. Default 1 GiB, at most 2 GiB. Local; may change.
 	SegmentBytes int64
 	// UnsyncedBytesMax is W of design D10. Default 8 MiB.
 	UnsyncedBytesMax int64
@@ -64,7 +64,7 @@ type Options struct {
 	// starting an empty log.
 	MustExist bool
 
-	segmentBytesMin int64 // replaces defaultSegmentBytesMin in tests
+	segmentBytesMin int64 // replaces defaultSegmentBytesMin on a small disk, and in tests
 }
 
 // EnsureDefaults fills in the zero values.
