@@ -406,6 +406,15 @@ func (s *State) Queues() []consumequeue.Key {
 	return s.store.Keys()
 }
 
+// OriginalCount returns the number of messages in the log, without copies.
+func (s *State) OriginalCount() (n int64) {
+	for _, k := range s.Queues() {
+		r := s.store.Range(k)
+		n += int64(r.Max - r.Min)
+	}
+	return n
+}
+
 // QueueStarts returns where the queues begin in the log, unless [State.FirstArchived] says so already.
 func (s *State) QueueStarts() (starts []QueueStart) {
 	for _, k := range s.Queues() {

@@ -16,9 +16,9 @@ import (
 // indexOverhead is the disk space for two entries of the key index.
 const indexOverhead = 40
 
-// CarryGrowth returns how much more disk space messages take after their first copy, with that many snapshots of them.
-func (c *Compactor) CarryGrowth(messages, snapshots int64) int64 {
-	return messages * (copyOverhead + (snapshots+2)*snapshotBytesPerKey) // the pages of state.db may be half empty
+// CarryGrowth returns how much more disk space messages take after their first copy, and in each later snapshot.
+func (c *Compactor) CarryGrowth(messages int64) (copies, perSnapshot int64) {
+	return messages * (copyOverhead + 2*snapshotBytesPerKey), messages * snapshotBytesPerKey // the pages of state.db may be half empty
 }
 
 // CarryCost returns the disk space for the copies that Carry would make. ok is false if more than firstCopiesMax

@@ -11,9 +11,11 @@ import (
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
 
-// allowance is the free space, in bytes, that sends must leave for compacted and pending messages behind the front of
-// the log (front.go). Unread messages do not change it.
+// allowance is the free space, in bytes, that sends must leave for the messages behind the front of the log (front.go).
+// It does not depend on what consumers have read.
 type allowance struct {
+	// carrying is for the growth of a pass (see passGrowth) over any messages of the log that fill half of the disk.
+	carrying int64
 	// releasing is for delivering the pending messages that were carried, if those behind them are not to follow.
 	releasing int64
 	// pass is for a pass of compaction over the log. Copies are larger than their originals, and each new key enlarges
@@ -24,37 +26,52 @@ type allowance struct {
 	unwrittenIndex int64
 	// passIsFinal says that compactAhead cannot lower pass, so that log must be removed for it.
 	passIsFinal bool
+	// longFront is the size of the copies that empty a front of long intervals, written by an earlier release or with
+	// other settings. Consumed log is removed for them, but no send is refused.
+	longFront int64
 
 	nextCount time.Time
 }
 
-func (a *allowance) total() int64 { return a.releasing + max(a.pass, a.unwrittenIndex) }
+func (a *allowance) total() int64 { return a.carrying + a.releasing + max(a.pass, a.unwrittenIndex) }
 
 // headroomBytes returns the part of the allowance for which old log is removed.
 func (a *allowance) headroomBytes() int64 {
 	if a.passIsFinal {
 		return a.total()
 	}
-	return a.releasing + a.unwrittenIndex
+	return a.carrying + a.releasing + a.unwrittenIndex
 }
 
-// countAllowance updates t.allowance if that is due. room is the free space above the reserve on the disk.
-func (t *Cleaner) countAllowance(l Limits, v *LogView, space commitlog.Space, room int64) {
+// countAllowance updates t.allowance if that is due. room is the free space above the reserve on the disk, and fixed
+// is the result of fixedFront.
+func (t *Cleaner) countAllowance(l Limits, v *LogView, space commitlog.Space, room, fixed int64) {
 	a, began := &t.allowance, time.Now()
 	if began.Before(a.nextCount) {
 		return
 	}
 	var err error
 	var pass int64
-	if t.state.Survivors().InUse() && room < l.free+4*int64(v.next-v.first) {
+	logBytes := int64(v.next - v.first)
+	isNear := room < l.free+4*logBytes
+	if a.carrying, a.longFront = 0, 0; isNear && fixed > 0 {
+		originals := t.state.OriginalCount()
+		messages := min(originals, carriedMax)
+		size := min(logBytes/max(originals, 1)*messages, l.smallestShare(v)/copyFactor)
+		a.carrying = max(t.passGrowth(l, v, messages, size)-fixed, 0)
+		if int64(t.front.End-t.front.Begin) > 2*fixed {
+			a.longFront, _, err = t.bytesToCopy(l, v, min(t.front.End, v.next))
+		}
+	}
+	if err == nil && isNear && t.state.Survivors().InUse() {
 		pass, err = t.bytesForPass(l, v, space)
 	}
 	if a.nextCount = time.Now().Add(recountPauseFactor * time.Since(began)); err != nil {
-		t.logger.Warn("disk space for compaction not counted", "error", err)
+		t.logger.Warn("disk space for copies not counted", "error", err)
 		return
 	}
 	a.pass, a.unwrittenIndex = max(pass-t.count.bytes, 0), 0
-	if a.pass > 0 || t.count.bytes > 0 {
+	if a.pass > 0 || t.count.bytes > 0 || fixed > 0 {
 		a.unwrittenIndex = t.compactor.IndexGrowth(0)
 	}
 	if a.releasing = 0; v.archive == nil && !t.carriesPending(l) {

@@ -1,7 +1,6 @@
 package retention
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -70,30 +69,31 @@ func (t *Cleaner) carryOldest(ctx context.Context, l Limits, v *LogView) {
 		blocked = ok && size*copyFactor <= int64(end.End-v.first)
 	}
 	isDue = isDue && (len(pending) > 0 || t.hasUnread(v, end.End))
-	if wanted := blocked || (isDue && t.copyingPays(l, v, &t.carrying.nextJudgement) && t.canAfford(l, v, end.End)); wanted && t.canFreeSegment(l, v) {
+	if wanted := blocked || (isDue && t.copyingPays(l, v, &t.carrying.nextJudgement) && t.canFinishPass(l, v, end.End)); wanted && t.canFreeSegment(l, v) {
 		t.carry(ctx, l, pending, end.End)
 	}
 }
 
-// canAfford reports whether the oldest interval, which ends at end, may be carried. The first copies of small messages
-// take noticeably more room than they free. Half a pass over them is worse than none, because their consumers then
-// free no log. So it begins only if there is room to finish it. The next interval counts too, or else a consumer of
-// such a backlog would have the rest of each interval copied.
-func (t *Cleaner) canAfford(l Limits, v *LogView, end offset.Physical) bool {
-	const negligible = 16 // as a divisor
-	nextEnd := v.next
-	if i := slices.IndexFunc(v.Boundaries, func(b state.Boundary) bool { return b.End > end }); i >= 0 {
-		nextEnd = v.Boundaries[i].End
-	}
+// passGrowth returns by how much the use of the disk grows while a run of size bytes is carried, which has that many
+// messages that were never carried before. Their copies are larger, and they enlarge every later snapshot.
+func (t *Cleaner) passGrowth(l Limits, v *LogView, messages, size int64) int64 {
+	copies, perSnapshot := t.compactor.CarryGrowth(messages)
+	return copies + min(perSnapshot*(size/l.interval(v))/2, size/snapshotsPerInterval)
+}
+
+// canFinishPass reports whether the oldest interval, which ends at end, frees room at once, or there is room to carry
+// all unread messages. Half a pass would take the room of their consumers.
+func (t *Cleaner) canFinishPass(l Limits, v *LogView, end offset.Physical) bool {
 	size, _, err := t.bytesToCopy(l, v, end)
-	both, _, nextErr := t.bytesToCopy(l, v, nextEnd)
-	freed := int64(end - v.first)
-	if loss := max(size-freed, both-size-int64(nextEnd-end)); min(size, loss) <= freed/negligible {
-		return cmp.Or(err, nextErr) == nil
+	if err != nil || size*copyFactor <= int64(end-v.first) {
+		return err == nil
 	}
 	kept, err := t.backlog.Holders()
-	growth := t.compactor.CarryGrowth(max(kept.Messages-t.state.Carried().Len(), 0), kept.Bytes/l.interval(v)/2)
-	return err == nil && v.disks[0].free-growth >= t.needs.Copies+v.disks[0].reserve/2
+	if err != nil || kept.Bytes <= l.smallestShare(v)/copyFactor { // the allowance has the room
+		return err == nil
+	}
+	left, d := max(kept.Messages-t.state.Carried().Len(), 0), v.disks[0]
+	return d.free+d.promised-d.reserve/2 >= t.passGrowth(l, v, left, kept.Bytes/kept.Messages*left)
 }
 
 // canFreeSegment reports whether there is room for the copies that free the oldest segment. That room was set aside,

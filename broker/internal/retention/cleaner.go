@@ -314,7 +314,7 @@ func (t *Cleaner) view() (LogView, error) {
 		err = t.measureFront(t.limits(), &v, disks, s.SendsRefused)
 	}
 	switch short, _ := t.limits().shortage(&v, 0); { // a member that loses its place starts again from a snapshot
-	case v.isNearlyFull():
+	case v.isNearlyFull(0):
 		v.needed = s.AppliedIndex
 	case short != noShortage:
 		s.Members = presentVoters(s.Members, disks)

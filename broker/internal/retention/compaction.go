@@ -31,8 +31,8 @@ type Compactor interface {
 	Carry(ctx context.Context, from map[consumequeue.Key]offset.Queue, pending []state.PendingQueue, end offset.Physical) error
 	// CarryCost returns the size of the former. ok is false if more than firstCopiesMax messages have none so far.
 	CarryCost(from map[consumequeue.Key]offset.Queue, end offset.Physical, firstCopiesMax int64) (bytes int64, ok bool, err error)
-	// CarryGrowth returns how much more disk space messages take after their first copy, with that many snapshots of them.
-	CarryGrowth(messages, snapshots int64) int64
+	// CarryGrowth returns how much more disk space messages take after their first copy, and in each later snapshot.
+	CarryGrowth(messages int64) (copies, perSnapshot int64)
 }
 
 // compact copies what compacted topics need of the oldest interval, if that is due. It reports whether it is due and

@@ -69,7 +69,7 @@ func (t *Cleaner) copyingPays(l Limits, v *LogView, next *time.Time) bool {
 		return true
 	}
 	most := int64(v.next-v.first) / copyFactor
-	if deletesUnread := v.diskShort && !l.keepUnread; deletesUnread || v.isNearlyFull() {
+	if deletesUnread := v.diskShort && !l.keepUnread; deletesUnread || v.isNearlyFull(v.leadBytes) {
 		most = int64(v.next-v.first) / 8 * 7
 	} else if isHeld := v.waiting > 0 && v.waiting < end.End; isHeld && !l.keepUnread {
 		most = int64(v.next-v.first) / 4 * 3

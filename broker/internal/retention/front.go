@@ -105,7 +105,7 @@ func (t *Cleaner) measureFront(l Limits, v *LogView, disks diskspace.Group, full
 		return err
 	}
 	if known {
-		t.countAllowance(l, v, space, room)
+		t.countAllowance(l, v, space, room, fixed)
 	}
 	copies := max(fixed, t.count.bytes)
 	t.needs = diskspace.Needs{Copies: copies, Consumers: max(2*fixed-copies, 0), Compaction: t.allowance.total(), Redundancy: l.keepUnread}
@@ -122,11 +122,12 @@ func (t *Cleaner) measureFront(l Limits, v *LogView, disks diskspace.Group, full
 	}
 	t.headroom.Update(ingest.DiskCheck{
 		Front: t.front, Low: diskFull || (known && room < copies), FullRemark: fullRemark, FreeKnown: known, HasPending: hasPending,
-		SpareBytes: spare, RecheckBytes: recheck, IntervalBytes: l.interval(v), PromisedBytes: tightest.Promised + t.needs.Consumers,
+		SpareBytes: spare, RecheckBytes: recheck, IntervalBytes: l.interval(v), PromisedBytes: tightest.Promised + t.needs.Consumers + t.allowance.carrying,
 	})
-	// Removal begins one front of each log ahead of the refusal. That is for the sends that arrive while the fronts are
-	// copied or read again.
-	v.headroomBytes, v.leadBytes = copies+t.needs.Consumers+t.allowance.headroomBytes(), fixed*tightest.Logs()
+	// Removal begins one front and one pass of each log ahead of the refusal. That is for the sends that arrive while the
+	// messages are copied or read again.
+	v.headroomBytes = copies + t.needs.Consumers + t.allowance.headroomBytes()
+	v.leadBytes = (max(fixed, t.allowance.longFront) + t.allowance.carrying) * tightest.Logs()
 	return nil
 }
 

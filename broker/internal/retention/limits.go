@@ -189,9 +189,9 @@ func (l Limits) retainFrom(v LogView) (from offset.Index, ok bool) {
 // isTooOld reports whether the oldest interval is due because of its age.
 func (l Limits) isTooOld(v LogView) bool { return l.age > 0 && l.open(v.now) && v.oldest > l.age }
 
-// isNearlyFull reports whether sends are refused, or have less room left than the size of the reserve.
-func (v *LogView) isNearlyFull() bool {
-	return v.sendsRefused || (len(v.disks) > 0 && v.disks[0].free-v.headroomBytes < 2*v.disks[0].reserve)
+// isNearlyFull reports whether sends are refused, or have less room left than the reserve plus marginBytes.
+func (v *LogView) isNearlyFull(marginBytes int64) bool {
+	return v.sendsRefused || (len(v.disks) > 0 && v.disks[0].free-v.headroomBytes < 2*v.disks[0].reserve+marginBytes)
 }
 
 // open reports whether what is too old may go now: within the hour after one of the times of day, or always if there
