@@ -1,10 +1,6 @@
 package config
 
-import (
-	"fmt"
-	"io"
-	"strings"
-)
+import "strings"
 
 // rocketmqKey is a setting of RocketMQ's broker.conf and what has its place here.
 type rocketmqKey struct {
@@ -13,7 +9,7 @@ type rocketmqKey struct {
 	written string // the same value as it is written here, or why there is no key
 }
 
-// rocketmqKeys are for those who bring their habits and their files: unknown keys are explained by them, and the reference lists them.
+// rocketmqKeys are for those who bring their habits and their files: unknown keys are explained by them.
 func rocketmqKeys() []rocketmqKey {
 	return []rocketmqKey{
 		{"brokerClusterName = DefaultCluster", "cluster", `cluster = "DefaultCluster"`},
@@ -81,18 +77,6 @@ func (k *rocketmqKey) hint() string {
 		between = "\n"
 	}
 	return "RocketMQ's " + k.theirs + " is " + k.ours + " here:" + between + k.written
-}
-
-// writeRocketMQKeys writes the keys as a section of the reference.
-func writeRocketMQKeys(out io.Writer) {
-	fmt.Fprint(out, "\n## Coming from broker.conf\n\nOne file replaces the `broker.conf` of every broker. `raftmq config convert broker-a.conf …` generates it from those files, with a comment on each key that is dropped or has a different meaning.\n\n| broker.conf | Here | Written |\n|---|---|---|\n")
-	for _, k := range rocketmqKeys() {
-		if k.ours == "" {
-			fmt.Fprintf(out, "| `%s` | | not needed: %s |\n", k.theirs, k.written)
-		} else {
-			fmt.Fprintf(out, "| `%s` | %s | `%s` |\n", k.theirs, k.ours, strings.ReplaceAll(k.written, "\n", "`<br>`"))
-		}
-	}
 }
 
 // RocketMQKeys are the usual keys of broker.conf, as RocketMQ spells them.

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestRocketMQKeysAreRead puts what the reference says of each key of broker.conf into a file, in the blocks that it names.
+// TestRocketMQKeysAreRead puts what the hints say of each key of broker.conf into a file, in the blocks that it names.
 func TestRocketMQKeysAreRead(t *testing.T) {
 	for _, k := range rocketmqKeys() {
 		if strings.HasPrefix(k.written, "peer ") {

@@ -16,7 +16,7 @@ go build -o "$work/manual" ./test/manual
 [ -n "${TEST_BINARY-}" ] || go build -o "$work/raftmq" ./cmd/raftmq
 TEST_BINARY=$(realpath "${TEST_BINARY:-$work/raftmq}")
 export TEST_BINARY
-git archive "$release" README.md docs examples/java test/manual | tar -x -C "$work"
+git archive "$release" README.md docs examples/java examples/python-grpc test/manual | tar -x -C "$work"
 cd "$work"
 
 # Edit the pages here if a wrong result of that release has been corrected since, with a line in CHANGELOG.md.

@@ -8,9 +8,8 @@ import (
 	"testing"
 )
 
-// checkPageTable compares rows with the table of docs/limits.md that has the same heading. UPDATE=1 rewrites it.
-func checkPageTable(t *testing.T, rows [][]string) {
-	const page = "../../docs/limits.md"
+// checkPageTable compares rows with the table of a page that has the same heading. UPDATE=1 rewrites it.
+func checkPageTable(t *testing.T, page string, rows [][]string) {
 	line := func(cells []string) string { return "| " + strings.Join(cells, " | ") + " |\n" }
 	want := line(rows[0]) + strings.Repeat("|---", len(rows[0])) + "|\n"
 	for _, row := range rows[1:] {
@@ -43,15 +42,16 @@ func TestPageListsWhatEachKindPermits(t *testing.T) {
 		}
 		rows = append(rows, []string{r.Name, strings.Join(also, "; "), word[!r.Permanent], word[r.Layout], expand, word[r.Resize]})
 	}
-	checkPageTable(t, rows)
+	checkPageTable(t, "../../docs/limits.md", rows)
 }
 
 func TestPageListsTheGuarantees(t *testing.T) {
+	const page = "../../docs/internals/testing.md"
 	rows := [][]string{{"Guarantee", "Meaning"}}
 	for _, g := range Guarantees {
 		rows = append(rows, []string{g.Name, g.Promise})
 	}
-	checkPageTable(t, rows)
+	checkPageTable(t, page, rows)
 
 	rows = [][]string{{"Kind"}}
 	for _, c := range Consumers {
@@ -72,5 +72,5 @@ func TestPageListsTheGuarantees(t *testing.T) {
 			rows = append(rows, row)
 		}
 	}
-	checkPageTable(t, rows)
+	checkPageTable(t, page, rows)
 }

@@ -27,15 +27,15 @@ import (
 type integration struct {
 	name  string // of its Maven profile
 	class string
-	file  string // of docs/integrations.md
+	file  string // of docs/clients.md
 }
 
 var (
-	cloudStream = integration{"spring-cloud-stream", "CloudStream", "spring-cloud-stream.yaml"}
-	onsClient   = integration{"ons-client", "Ons", "ons-client.yaml"}
-	java358     = integration{"java-3.5.8", "Java3", "java.yaml"}
-	java440     = integration{"java-4.4.0", "Java4", "java.yaml"}
-	java471     = integration{"java-4.7.1", "Java4", "java.yaml"}
+	cloudStream = integration{"spring-cloud-stream", "CloudStream", "shop.yaml"}
+	onsClient   = integration{"ons-client", "Ons", "shop.yaml"}
+	java358     = integration{"java-3.5.8", "Java3", "shop.yaml"}
+	java440     = integration{"java-4.4.0", "Java4", "shop.yaml"}
+	java471     = integration{"java-4.7.1", "Java4", "shop.yaml"}
 	// streams only consumes, and has a project of its own.
 	streams = integration{"streams", "WordCount", "streams.yaml"}
 )

@@ -21,14 +21,14 @@ import (
 )
 
 const (
-	integrationsPage = "../../docs/integrations.md"
+	integrationsPage = "../../docs/clients.md"
 	// integrationsNameServer runs on the machine of n0. Only brokers are killed.
 	integrationsNameServer = "10.78.0.10:9876"
 )
 
 // TestIntegrations runs applications that use released frameworks and clients against the three nodes of config init.
 // The applications run on a machine that may not administer the cluster, and have only what the files of
-// docs/integrations.md grant. A leader is killed under their load, and stays down.
+// docs/clients.md grant. A leader is killed under their load, and stays down.
 func TestIntegrations(t *testing.T) {
 	if !*runIntegrations {
 		t.Skip("needs -integrations")

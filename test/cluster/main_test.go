@@ -26,7 +26,7 @@ var (
 	java        = flag.String("java", "", "version of the stock Java client with which to fill the disks, such as 5.5.0")
 	latency     = flag.Bool("latency", false, "also enforce the latency and throughput limits of histories and scripted cases; needs an idle machine")
 
-	runIntegrations = flag.Bool("integrations", false, "run the frameworks and old clients of docs/integrations.md; needs a JDK of 17 or newer, and Maven")
+	runIntegrations = flag.Bool("integrations", false, "run the frameworks and old clients of docs/clients.md; needs a JDK of 17 or newer, and Maven")
 )
 
 // fullRate is the number of messages a second of a load with default options.

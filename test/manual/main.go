@@ -65,12 +65,17 @@ var pages = map[string]string{
 	"docs/security.md":             devUp + authority,
 	"docs/standby.md":              devUp + " --tier" + createTopic + sixOrders + archived + backedUp + emptied,
 	"docs/static-topics.md":        devUp + " --shared-nodes",
-	"docs/status.md":               devUp,
 	"docs/testing-applications.md": "",
 	"docs/tier.md":                 devUp + " --tier" + createTopic + sixOrders + archived,
-	"docs/troubleshooting.md":      devUp + createTopic + sixOrders + consumed + keyedOrder + " && raftmq group pause billing && raftmq dev kill leader",
+	"docs/troubleshooting.md":      devUp,
 	"docs/tutorial.md":             "",
 	"docs/upgrades.md":             devUp,
+}
+
+// releasedPages has the pages in the last release's docs that are gone, or that assumed another cluster.
+var releasedPages = map[string]string{
+	"status.md":          devUp,
+	"troubleshooting.md": devUp + createTopic + sixOrders + consumed + keyedOrder + " && raftmq group pause billing && raftmq dev kill leader",
 }
 
 func main() {
@@ -102,6 +107,11 @@ func run(names []string, record, released bool) error {
 	binary, err := filepath.Abs(binary)
 	if err != nil {
 		return err
+	}
+	if released {
+		for name, start := range releasedPages {
+			pages["docs/"+name] = start
+		}
 	}
 	if len(names) == 0 {
 		names = slices.Sorted(maps.Keys(pages))

@@ -59,7 +59,10 @@ func (s *session) open(ctx context.Context, start string) (err error) {
 	if err := os.Symlink(s.binary, filepath.Join(s.dir, "raftmq")); err != nil {
 		return err
 	}
-	if err := os.CopyFS(filepath.Join(s.dir, "examples/java"), os.DirFS("examples/java")); err != nil || start == "" {
+	if err := os.CopyFS(filepath.Join(s.dir, "examples/java"), os.DirFS("examples/java")); err != nil {
+		return err
+	}
+	if err := os.CopyFS(filepath.Join(s.dir, "examples/python-grpc"), os.DirFS("examples/python-grpc")); err != nil || start == "" {
 		return err
 	}
 	_, err = s.execute(ctx, transcript.Command{Line: start})

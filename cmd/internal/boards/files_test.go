@@ -59,10 +59,10 @@ func TestPageListsMetricsAndRules(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rules := "| Rule | Severity | Fires when | For | What to do |\n|---|---|---|---|---|\n"
+	rules := "| Rule | Severity | For | What to do |\n|---|---|---|---|\n"
 	for _, a := range alerts {
 		next := labelUse.ReplaceAllStringFunc(a.next, func(use string) string { return strings.ToUpper(labelUse.FindStringSubmatch(use)[1]) })
-		rules += tableRow("`"+a.name+"`", a.severity, "`"+a.expr+"`", a.after, next)
+		rules += tableRow("`"+a.name+"`", a.severity, a.after, next)
 	}
 	list := "| Metric | Kind | Labels | Meaning |\n|---|---|---|---|\n"
 	for _, m := range slices.Concat(broker.Metrics(), namesrv.Metrics(), process.Metrics()) {

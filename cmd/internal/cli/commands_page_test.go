@@ -14,17 +14,15 @@ import (
 
 var update = flag.Bool("update", false, "rewrite generated documents")
 
-// commandRows are the table rows of the commands below c, each with its first example.
-func commandRows(c *cobra.Command) (rows string) {
-	if !c.HasSubCommands() {
-		example, _, _ := strings.Cut(strings.TrimSpace(c.Example), "\n")
-		example, _, _ = strings.Cut(example, " # ")
-		return fmt.Sprintf("| `%s` | %s | `%s` |\n", strings.TrimPrefix(c.CommandPath(), "raftmq "), c.Short,
-			strings.ReplaceAll(strings.TrimSpace(example), "|", `\|`))
-	}
-	for _, sub := range c.Commands() {
-		if sub.Name() != "help" && sub.Name() != "completion" {
-			rows += commandRows(sub)
+// commandRows returns a table row for each command below root, with the names of its subcommands.
+func commandRows(root *cobra.Command) (rows string) {
+	for _, c := range root.Commands() {
+		var names []string
+		for _, sub := range c.Commands() {
+			names = append(names, "`"+sub.Name()+"`")
+		}
+		if c.Name() != "help" && c.Name() != "completion" {
+			rows += fmt.Sprintf("| `%s` | %s | %s |\n", c.Name(), c.Short, strings.Join(names, ", "))
 		}
 	}
 	return rows
@@ -41,7 +39,7 @@ func TestCommandsPage(t *testing.T) {
 	if !found {
 		t.Fatalf("%s has no section%s", page, heading)
 	}
-	want := text + heading + "\n| Command | What it does | Example |\n|---|---|---|\n" + commandRows(newRoot(command.Environment{}))
+	want := text + heading + "\n| Command | What it does | Subcommands |\n|---|---|---|\n" + commandRows(newRoot(command.Environment{}))
 	if *update {
 		if err := os.WriteFile(page, []byte(want), 0o644); err != nil {
 			t.Fatal(err)

@@ -39,16 +39,17 @@ func textOf(t *testing.T, file string) string {
 }
 
 func TestAnnotatedClusterFilesAreThoseOfConfigInit(t *testing.T) {
-	const page = "docs/cluster-file.md"
-	for _, format := range []string{"hcl", "yaml"} {
+	for format, page := range map[string]string{"hcl": "docs/cluster-file.md", "yaml": "deploy/secure.yaml"} {
 		file := initFile(t, format, "--secure", "--folders")
 		written := textOf(t, file)
 		want, err := config.Load(config.Source{File: file})
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, block, _ := strings.Cut(textOf(t, repository+page), "```"+format+"\n")
-		block, _, _ = strings.Cut(block, "```")
+		block := textOf(t, repository+page)
+		if _, code, isPage := strings.Cut(block, "```"+format+"\n"); isPage {
+			block, _, _ = strings.Cut(code, "```")
+		}
 		if err := os.WriteFile(file, []byte(block), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -57,7 +58,7 @@ func TestAnnotatedClusterFilesAreThoseOfConfigInit(t *testing.T) {
 			t.Fatalf("%s: %v", page, err)
 		}
 		if !reflect.DeepEqual(got.Config, want.Config) {
-			t.Errorf("the %s block of %s must have the settings that config init writes:\n%s", format, page, written)
+			t.Errorf("%s must have the settings that config init writes:\n%s", page, written)
 		}
 	}
 }

@@ -80,7 +80,7 @@ func (m *Mirror) applications(ctx context.Context, old []broker) (all []applicat
 // firstJavaWithLogin is the version that Java 4.4.0 reports.
 const firstJavaWithLogin = 293
 
-// The tested libraries of docs/clients.md and docs/integrations.md. Only Java's report their real version.
+// The tested libraries of docs/clients.md. Only Java's report their real version.
 var (
 	testedJava   = []string{"4.4.", "4.7.", "4.9.", "5.5."}
 	testedOthers = map[string]string{"GO": "Go 2.1.2", "CPP": "C++ 2.1.0"}
