@@ -26,18 +26,27 @@ type ScheduledCopy struct {
 	Sender   netip.Addr
 }
 
-// endedCopiesBytes is how much log before the oldest pending message is searched too. A repeated recall must find the
-// copy that it has ended, or it would take the equal message that another host has sent in the same second.
+// endedCopiesBytes is how much log before the oldest pending message ScheduledCopiesWithEnded searches.
 const endedCopiesBytes = 32 << 20
 
 // ScheduledCopies returns the scheduled messages for topic that have the given message id, newest first: all in the
-// log from shortly before the oldest pending message on, and of those that are only in the archive the pending ones
+// log from the oldest pending message on, and of those that are only in the archive the pending ones
 // that are due at about the given time (ms). Messages for other topics are never included: permission to send to one
 // topic must not cancel messages of another.
 //
 // With an error, it also returns the copies found until then. With a miss (tier.IsMiss) it returns none, because the
 // next attempt may find more.
 func (p *Pending) ScheduledCopies(topic, unique string, due int64) (all []ScheduledCopy, err error) {
+	return p.scheduledCopiesFrom(p.pendingFrom(), topic, unique, due)
+}
+
+// ScheduledCopiesWithEnded is [Pending.ScheduledCopies] that also finds the ended copies shortly before the oldest
+// pending message.
+func (p *Pending) ScheduledCopiesWithEnded(topic, unique string, due int64) (all []ScheduledCopy, err error) {
+	return p.scheduledCopiesFrom(max(0, p.pendingFrom()-endedCopiesBytes), topic, unique, due)
+}
+
+func (p *Pending) scheduledCopiesFrom(from offset.Physical, topic, unique string, due int64) (all []ScheduledCopy, err error) {
 	collect := func(m *message.Message) bool {
 		if msginfo.OwningTopic(m) == topic {
 			text, _ := message.Property(m.Properties, message.PropertyTimerOutMillis)
@@ -46,7 +55,7 @@ func (p *Pending) ScheduledCopies(topic, unique string, due int64) (all []Schedu
 		}
 		return false
 	}
-	_, err = p.findByIDFrom(unique, max(0, p.pendingFrom()-endedCopiesBytes), collect)
+	_, err = p.findByIDFrom(unique, from, collect)
 	archived, searchErr := p.findArchivedDue(msginfo.KeyHash(p.topic, unique), due)
 	_, readErr := p.matchAt(archived, unique, collect)
 	if misses := errors.Join(err, searchErr, readErr); tier.IsMiss(misses) {

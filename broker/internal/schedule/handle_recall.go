@@ -74,6 +74,9 @@ func (h *recaller) recall(r *rpc.Request) error {
 // itself, those of other hosts stay.
 func (h *recaller) find(topic, unique string, due int64, host netip.Addr) ([]ingest.Replacement, error) {
 	all, err := h.ScheduledCopies(topic, unique, due)
+	if slices.ContainsFunc(all, func(c ingest.ScheduledCopy) bool { return c.Sender != host }) {
+		all, err = h.ScheduledCopiesWithEnded(topic, unique, due) // a repeated recall must find the copy that it has ended
+	}
 	matches := func(c ingest.ScheduledCopy) bool { return c.Due == due }
 	if k, _ := h.Queue(); !slices.ContainsFunc(all, matches) {
 		matches = func(c ingest.ScheduledCopy) bool {
