@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker"
+	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -132,12 +133,12 @@ func (c *Checking) merge(known *broker.Refusals) {
 	}
 }
 
-// managesAccess reports whether a request manages users or rules. Such requests are anonymous while the first users are
-// created.
+// managesAccess reports whether a request manages users or rules, or is the preflight of such a request. These are
+// anonymous while the first users are created. Any other change shows by its own request.
 func managesAccess(code int32) bool {
 	isAuthRequest := code >= protocol.CodeAuthCreateUser && code <= protocol.CodeAuthListACL
 	isPlainACLRequest := code >= protocol.CodeUpdateAndCreateACLConfig && code <= protocol.CodeGetBrokerClusterACLConfig
-	return isAuthRequest || isPlainACLRequest
+	return isAuthRequest || isPlainACLRequest || code == admin.CodeCheckChanges
 }
 
 func (c *Checking) add(r *broker.Refusal) {

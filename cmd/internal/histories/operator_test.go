@@ -71,6 +71,17 @@ func TestAChangeThatOneBrokerGroupWouldRefuseIsMadeInNone(t *testing.T) {
 	})
 }
 
+func TestCreatingTheFirstUsersLeavesNoRefusals(t *testing.T) {
+	onIdleCluster(t, plan{}, func(h *history) {
+		h.must("user create root --super --password-file %s", h.passwordFile())
+		h.must("user create shop --password-file %s", h.passwordFile())
+		h.must("acl allow shop pub Topic:orders")
+		if out := h.must("acl check"); !strings.Contains(out, "none") {
+			h.T.Error(out)
+		}
+	})
+}
+
 func TestCommandsIncludeNodesWithoutMembers(t *testing.T) {
 	onIdleCluster(t, plan{}, func(h *history) {
 		h.growTo(4)
