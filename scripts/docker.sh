@@ -181,7 +181,9 @@ END
 }
 
 testcontainers() {
-  RAFTMQ_IMAGE=raftmq:$version TESTCONTAINERS_RYUK_DISABLED=true TESTCONTAINERS_CHECKS_DISABLE=true "${maven[@]}" -o "-Dtarget=$work/junit"
+  # Each of these settings spares an image that Testcontainers would pull.
+  TESTCONTAINERS_RYUK_DISABLED=true TESTCONTAINERS_CHECKS_DISABLE=true TESTCONTAINERS_HOST_OVERRIDE=127.0.0.1 \
+    RAFTMQ_IMAGE=raftmq:$version "${maven[@]}" -o "-Dtarget=$work/junit"
   expect 'Tests run: 1, Failures: 0, Errors: 0, Skipped: 0' cat "$work/junit/surefire-reports/example.ContainerTest.txt"
 }
 
