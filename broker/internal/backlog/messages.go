@@ -12,7 +12,8 @@ import (
 // unitsPerRead is how many ConsumeQueue units EachMessage reads at once.
 const unitsPerRead = 128
 
-// EachMessage visits the stored messages in r whose tags code mayMatch accepts. It passes over those that are gone.
+// EachMessage visits the stored messages in r whose tags code mayMatch accepts. It skips messages that have been
+// removed.
 func EachMessage(s *state.State, messages state.MessageReader, k consumequeue.Key, r offset.Range, mayMatch func(tagsCode int64) bool,
 	visit func(offset.Queue, []byte)) error {
 	for at := r.Min; at < r.Max; {

@@ -236,7 +236,7 @@ func (v *View) findOpen(s *Survey, broadcasting map[string]string) openTopics {
 	return open
 }
 
-// surveyedUnread is unreadQueues for reports. It looks only at the open topics, and pauses in between.
+// surveyedUnread is a cheaper unreadQueues for reports. It looks only at the open topics, and pauses between them.
 func (v *View) surveyedUnread(yield func(*state.Topic, []span) bool) {
 	s, broadcasting := v.Survey(), v.consumers.Broadcasters()
 	var open openTopics

@@ -35,7 +35,7 @@ type span struct {
 	messages int64
 }
 
-// eachUnread calls visit with the unread messages in w. Benchmarks have none (invariant 4).
+// eachUnread calls visit with the unread messages in w. The topics of benchmarks have no unread messages (invariant 4).
 func (v *View) eachUnread(t *state.Topic, r readers, w window, visit func(span)) {
 	if w.isEmpty() || benchname.IsTopic(t.Name) {
 		return

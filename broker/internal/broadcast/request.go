@@ -36,7 +36,7 @@ func Start(s *state.State, r *rpc.Request, q state.GroupQueue, k consumequeue.Ke
 		return min(s.Translate(k, left[q.Queue]), s.Range(k).Max), nil
 	}
 	group := q.ConsumerGroup()
-	inherited, _, ok := s.ConsumerOffset(group, q.Topic, q.Queue) // first, because it moves only once there is a floor
+	inherited, _, ok := s.ConsumerOffset(group, q.Topic, q.Queue) // read first: it moves only once there is a floor
 	if ok && !s.Subscribed(state.BroadcastFloor(group), q.Topic) {
 		return inherited, nil
 	}

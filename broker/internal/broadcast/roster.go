@@ -18,7 +18,8 @@ const (
 	AbsenceMax = 3 * time.Minute
 	// shutdownTime outlasts the long polls of an instance that has shut down, which must not bring it back.
 	shutdownTime = 30 * time.Second
-	// InstancesMax bounds the instances of a consumer group. Another one is admitted when one has been removed.
+	// InstancesMax bounds the instances of a consumer group. A further instance is admitted only after another has been
+	// removed.
 	InstancesMax = 10_000
 )
 
@@ -31,7 +32,7 @@ type Roster struct {
 }
 
 type instance struct {
-	seen     map[string]time.Time // when it last wanted each topic
+	seen     map[string]time.Time // when the instance last asked for each topic
 	shutDown time.Time            // zero while it runs
 }
 
@@ -47,7 +48,7 @@ type Deps struct {
 // NewRoster returns the roster of a member.
 func NewRoster(d Deps) *Roster { return &Roster{Deps: d, groups: map[string]map[string]*instance{}} }
 
-// Admit records that a result of Reader asks for the messages of a topic.
+// Admit records that an instance, named as by Reader, asks for the messages of a topic.
 func (o *Roster) Admit(reader, topic string) error {
 	group, id, isInstance := state.SplitInstanceName(reader)
 	if !isInstance {
@@ -66,7 +67,7 @@ func (o *Roster) Admit(reader, topic string) error {
 	return nil
 }
 
-// ShutDown has the next sweep remove an instance.
+// ShutDown marks an instance as stopped, so that the next sweep removes it.
 func (o *Roster) ShutDown(group, id string) {
 	if id == "" || len(o.State.KnownTopics(state.InstanceName(group, id))) == 0 {
 		return

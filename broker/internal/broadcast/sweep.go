@@ -26,7 +26,7 @@ const (
 	commandsPerProposal = 256
 )
 
-// Lead implements rpc.LeaderTask. What a sweep fails to propose, the next one finds again.
+// Lead implements rpc.LeaderTask. If a sweep cannot propose a change, the next sweep finds it again.
 func (o *Roster) Lead(ctx context.Context) {
 	o.forgetAll() // the instances may have been in touch with other leaders since
 	var placesChecked time.Time
@@ -120,7 +120,7 @@ func (s *sweep) sortOut(group string, ids []string) {
 	}
 }
 
-// follow keeps invariants 2 and 3 in one topic.
+// follow moves the consumer group's own offsets in one topic to those of its slowest instance (invariants 2 and 3).
 func (s *sweep) follow(group string, t *state.Topic, readers []string) {
 	var own, decided, resets []state.OffsetCommit
 	endOf := func(c state.OffsetCommit) offset.Queue {

@@ -122,7 +122,8 @@ func (c *Registry) Attach(isLeader func() bool, peers *PeerSync, onConsumerLeft 
 	c.isLeader, c.reportToPeers, c.onConsumerLeft = isLeader, peers.connChanged, onConsumerLeft
 }
 
-// AllowDifferentFilters names the consumer groups without contradictions. It must be called before the registry is used.
+// AllowDifferentFilters sets the function that says which consumer groups may have clients with different filters. It
+// must be called before the registry is used.
 func (c *Registry) AllowDifferentFilters(filtersMayDiffer func(group string) bool) {
 	c.filtersMayDiffer = filtersMayDiffer
 }

@@ -38,8 +38,8 @@ func (g *consumerGroup) contradictions() []protocol.Contradiction {
 	return protocol.Contradictions(byClient)
 }
 
-// Contradictions returns the topics for which the clients of a consumer group have different subscriptions.
-// Those of a consumer group that routes by filter or broadcasts are meant to differ.
+// Contradictions returns the topics for which the clients of a consumer group have different subscriptions. The filters
+// of a consumer group that routes by filter or broadcasts are meant to differ.
 func (c Consumers) Contradictions(group string) []protocol.Contradiction {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -62,8 +62,9 @@ func (c *Compactor) uncarried(k consumequeue.Key, first offset.Queue, end offset
 	return offset.Range{Min: first, Max: max(first, present.Max)}, err
 }
 
-// Carry copies to the end of the log what the log before end has of each queue from an ordinal on, and of the pending
-// messages. After an error, the next call continues where this one stopped, also on another leader.
+// Carry copies messages that lie before end to the end of the log: those of each queue in from, starting at the given
+// ordinal, and the pending ones. After an error, the next call continues where this one stopped, also on another
+// leader.
 func (c *Compactor) Carry(ctx context.Context, from map[consumequeue.Key]offset.Queue, pending []state.PendingQueue, end offset.Physical) error {
 	b := &batch{ctx: ctx, writer: c.Writer}
 	for _, q := range pending {

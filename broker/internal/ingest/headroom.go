@@ -62,7 +62,7 @@ type DiskCheck struct {
 	// IntervalBytes is the size at which an interval of the log ends.
 	IntervalBytes int64
 	// PromisedBytes is the space that the other broker groups on the disk have set aside for the fronts of their logs,
-	// plus the space that the consumers of this log's front need, and that by which carried messages grow.
+	// plus the space that the consumers of this log's front need, and the space by which carried messages grow.
 	PromisedBytes int64
 }
 
@@ -99,7 +99,7 @@ func (h *Headroom) admit(size int, mayNeedCopy bool) error {
 	return nil
 }
 
-// IntervalBytes returns that of the last check, or 0.
+// IntervalBytes returns the interval size that the last disk check chose, or 0 before the first check.
 func (h *Headroom) IntervalBytes() int64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()

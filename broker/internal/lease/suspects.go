@@ -18,7 +18,8 @@ import (
 const (
 	// freeDeaths is how many consumers may die with a message before it is a suspect.
 	freeDeaths = 2
-	// deathsMax is for how many messages deaths are remembered. The one whose last death is the oldest is forgotten.
+	// deathsMax bounds the messages for which consumer deaths are counted. Beyond it, the message whose last death is
+	// the oldest is forgotten.
 	deathsMax = 1 << 16
 )
 
@@ -50,7 +51,7 @@ func (d *deaths) of(q Queue, at offset.Queue) deathCount {
 	return deathCount{}
 }
 
-// including returns the deaths of a message, with that of its present holder.
+// including returns how many consumers have died with a message, counting its present holder.
 func (d *deaths) including(p Popped) deathCount {
 	known := d.of(p.queue, p.Message)
 	if known.token == p.Fence {

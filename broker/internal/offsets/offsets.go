@@ -155,7 +155,7 @@ func (cm *Committer) Add(c state.OffsetCommit, r *rpc.Request) {
 			defer cm.askStatus(sender) // without the lock
 		}
 	default:
-		if term != 0 && cm.isStoredLocked(c) { // as with most commits: consumers repeat those of idle queues
+		if term != 0 && cm.isStoredLocked(c) { // the usual case: consumers repeat the commits of idle queues
 			delete(cm.pending, k)
 			cm.keepClockLocked()
 		} else {

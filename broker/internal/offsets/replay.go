@@ -16,14 +16,15 @@ import (
 // the same as the commit after a complete replay. Only the client can tell them apart: its commits are held until its
 // status shows no cached message below one of them.
 
-// questionsMax is how many questions in a row a client may leave unanswered. Then its commits are believed.
+// questionsMax is how many questions in a row a client may leave unanswered. After that, its commits are accepted
+// without confirmation.
 const questionsMax = 3
 
 // replay is a lite pull consumer's first pass over a queue after a reset.
 type replay struct {
 	clientID   string
 	from       netip.AddrPort // of its last pull
-	confirmed  bool           // a commit was not from before the reset, so no later one is
+	confirmed  bool           // a commit is known to be newer than the reset, so all later commits are too
 	unanswered int
 }
 

@@ -31,7 +31,7 @@ func requestedStart(c *protocol.ConsumerData) topicattr.Start {
 // requests.
 func (in *Initial) startOf(group, topic string, requested topicattr.Start) topicattr.Start {
 	switch g := in.State.Group(group); {
-	case g != nil && topicattr.Broadcasts(g.Attributes): // each instance has its own
+	case g != nil && topicattr.Broadcasts(g.Attributes): // each instance has its own starting point
 		return topicattr.StartClient
 	case message.IsRetryTopic(topic) && requested != topicattr.StartClient:
 		return topicattr.StartFirst

@@ -66,7 +66,7 @@ func newSweeper(d *Deps) *sweeper { return &sweeper{d.InitialOffsets, d.Backlog}
 // Rules implements rpc.Handler.
 func (*sweeper) Rules() []rpc.Rule { return nil }
 
-// Lead implements rpc.LeaderTask. What a sweep fails to propose, the next one finds again.
+// Lead implements rpc.LeaderTask. If a sweep cannot propose a change, the next sweep finds it again.
 func (s *sweeper) Lead(ctx context.Context) {
 	in := s.initial
 	t := sweeps{Initial: in, backlog: s.backlog, began: time.Now(), predecessor: in.State.WallTime()}

@@ -228,7 +228,7 @@ func (lp *longPolls) wakeQueue(groupQueue state.GroupQueue) {
 	lp.mu.Lock()
 	defer lp.mu.Unlock()
 	if wq := lp.waitQueues[groupTopic{groupQueue.Group, groupQueue.Topic}]; wq != nil && !message.IsRetryTopic(wq.topic) {
-		lp.wakeLocked(wq) // no other reads it, and a broadcast topic may have thousands
+		lp.wakeLocked(wq) // no other instance reads this wait queue, and a broadcast topic may have thousands
 		return
 	}
 	for _, wq := range lp.byTopic[groupQueue.Topic] {

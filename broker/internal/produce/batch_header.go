@@ -46,7 +46,7 @@ func (d *draft) inheritHeader(parts []message.BatchPart) error {
 }
 
 // withoutInherited removes the properties that a message may have from the header of its batch. Send hooks run for each
-// attempt, so those differ between the attempts of one send.
+// attempt, so these properties differ between the attempts of one send.
 func (d *draft) withoutInherited(properties map[string]string) map[string]string {
 	if d.Batch == nil || d.intent.isCopy() {
 		return properties

@@ -53,8 +53,8 @@ func (g *Registrar) followAddresses(ctx context.Context) {
 	}
 }
 
-// followName runs keep for the other addresses of a NameServer's name until ctx ends. One that has left DNS stays for
-// as long as it answers, because its clients stay too.
+// followName runs keep for the other addresses of a NameServer's name until ctx ends. An address that has left DNS is
+// kept for as long as it answers, because its clients keep using it too.
 func (g *Registrar) followName(ctx context.Context, name string) {
 	stops := map[string]func(){}
 	g.client.servers.Follow(ctx, name, func(reached string, others []string) {

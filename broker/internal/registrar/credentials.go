@@ -51,7 +51,7 @@ func (g *Registrar) noteHandshake(addr string, err error) {
 	}
 }
 
-// handshake opens a connection that it does not need, and returns how that ends.
+// handshake opens a connection only to test the certificates, and returns the resulting error.
 func (c *Client) handshake(ctx context.Context, addr string) error {
 	ctx, cancel := context.WithTimeout(ctx, registerTimeout)
 	defer cancel()

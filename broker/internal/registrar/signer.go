@@ -34,7 +34,7 @@ func (s *signer) sign(code int32, ext protocol.Fields, body []byte) protocol.Fie
 	return protocol.SignRegistration(protocol.RegistrationKey(secret), code, ext, body, sequence)
 }
 
-// refused learns from an answer that the sequence was too low, and reports whether it was.
+// refused reports whether a NameServer has answered that the sequence number was too low, and then raises that number.
 func (s *signer) refused(resp *remoting.Command) bool {
 	text, ok := resp.Ext.Get(protocol.RegisterSequenceField)
 	if !ok || len(s.secrets.Own()) == 0 {

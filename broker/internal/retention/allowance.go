@@ -16,7 +16,8 @@ import (
 type allowance struct {
 	// carrying is for the growth of a pass (see passGrowth) over any messages of the log that fill half of the disk.
 	carrying int64
-	// releasing is for delivering the pending messages that were carried, if those behind them are not to follow.
+	// releasing is for delivering the pending messages that were carried, while no further pending messages can be
+	// carried.
 	releasing int64
 	// pass is for a pass of compaction over the log. Copies are larger than their originals, and each new key enlarges
 	// all later snapshots. So the pass loses room in intervals of distinct keys before it reaches log that it can free.

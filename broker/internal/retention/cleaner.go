@@ -63,7 +63,7 @@ type Cleaner struct {
 	front         ingest.LogFront // the result of the last measurement
 	needs         diskspace.Needs // likewise
 	count         frontCount
-	copied        bool      // messages were copied since then
+	copied        bool      // messages were copied since the last measurement
 	nextJudgement time.Time // until then, copying counts as not worthwhile
 	allowance     allowance
 	carrying      carrying

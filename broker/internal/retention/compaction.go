@@ -27,9 +27,11 @@ type Compactor interface {
 	// CompactQueues copies what is needed of the messages of each queue below an ordinal. It ignores queues that are not
 	// compacted.
 	CompactQueues(ctx context.Context, below map[consumequeue.Key]offset.Queue) error
-	// Carry copies what the log before end has of each queue from an ordinal on, and of the pending messages.
+	// Carry copies messages that lie before end: those of each queue in from, starting at the given ordinal, and the
+	// pending ones.
 	Carry(ctx context.Context, from map[consumequeue.Key]offset.Queue, pending []state.PendingQueue, end offset.Physical) error
-	// CarryCost returns the size of the former. ok is false if more than firstCopiesMax messages have none so far.
+	// CarryCost returns the size of Carry's copies of the queues in from. ok is false if more than firstCopiesMax
+	// messages would be copied for the first time.
 	CarryCost(from map[consumequeue.Key]offset.Queue, end offset.Physical, firstCopiesMax int64) (bytes int64, ok bool, err error)
 	// CarryGrowth returns how much more disk space messages take after their first copy, and in each later snapshot.
 	CarryGrowth(messages int64) (copies, perSnapshot int64)

@@ -31,8 +31,9 @@ func (t *Cleaner) bytesToCopy(l Limits, v *LogView, end offset.Physical) (total 
 	return total + pending + compacted, err == nil, err
 }
 
-// keptBytes returns what a pass over the whole log would leave of it. Messages that have yet to be compacted count as
-// superseded, because only the pass can tell. Unread ones count once they are in the oldest interval, up to end.
+// keptBytes returns the size of the messages that a pass over the whole log would keep. Messages that have yet to be
+// compacted count as superseded, because only the pass can tell. Unread ones count once they are in the oldest
+// interval, up to end.
 func (t *Cleaner) keptBytes(l Limits, v *LogView, end offset.Physical) (total int64, ok bool, err error) {
 	if total, ok, err = t.unreadBytes(l, end); total > 0 {
 		total, ok, err = t.unreadBytes(l, math.MaxInt64)

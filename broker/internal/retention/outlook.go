@@ -19,8 +19,8 @@ import (
 // searchPauseFactor keeps the search for the oldest unread message below one percent of the time.
 const searchPauseFactor = 100
 
-// searchTopicsPerSecond spaces those searches by a second for so many topics, up to holderInterval, however many
-// charts, peers and scrapes ask for the result.
+// searchTopicsPerSecond adds a second between two such searches for each so many topics, up to holderInterval, however
+// many charts, peers and scrapes ask for the result.
 const searchTopicsPerSecond = 200
 
 // The present rate is that of at least the last rateWindow. A new log is judged from rateWindowMin on.

@@ -105,7 +105,7 @@ func (s *step) parse(q msgsearch.Query) (err error) {
 }
 
 func (s *step) begin(t *state.Topic, q msgsearch.Query) (err error) {
-	if s.mayMatch = s.tags.MayMatch; backlog.HoldsPending(t) { // their tags codes may be due times
+	if s.mayMatch = s.tags.MayMatch; backlog.HoldsPending(t) { // the tags codes of pending messages may be due times
 		s.mayMatch = selector.All.MayMatch
 	}
 	if q.Cursor == "" {
@@ -190,7 +190,7 @@ func (s *step) isOvertaken(r *remainder, m *message.Message) bool {
 	return slices.ContainsFunc(s.queues, func(other *remainder) bool { return other != r && other.newest.Position > m.PhysicalOffset })
 }
 
-// searchChunk searches the last messages of r, and cuts off what it has dealt with. After an error nothing has changed.
+// searchChunk searches the last messages of r, and removes them from r. After an error nothing has changed.
 func (s *step) searchChunk(r *remainder, size int) (found bool, _ error) {
 	chunk := offset.Range{Min: NewestFrom(s.state, r.key, r.Range, size), Max: r.Max}
 	var matching, unreadable []offset.Queue

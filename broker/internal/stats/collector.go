@@ -314,7 +314,7 @@ func countUnfit(members []raftlog.Member) (unfit int) {
 	return unfit
 }
 
-// countMismatched counts the members whose secret or certificates do not match those of this one.
+// countMismatched counts the members whose secret or certificates do not match those of this member.
 func countMismatched(members []raftlog.Member) (mismatched int) {
 	for _, m := range members {
 		if m.CredentialsError != "" {
