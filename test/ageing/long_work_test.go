@@ -102,6 +102,31 @@ func TestSearchesDelayNoConsumer(t *testing.T) {
 	})
 }
 
+func TestABurstOfQueriesIsAnsweredInFull(t *testing.T) {
+	const burst = 400
+	runYoung(t, simcluster.Shared(1, 1), 1, time.Hour, func(c *cluster) {
+		g, n := c.Groups[0], c.Nodes[0]
+		n.Stop() // which writes the key index to a file
+		n.Boot()
+		c.Until(g.NotReady)
+		var reads, answers atomic.Int64
+		restore, address := slowReads(n, "keyindex", &reads), g.Leader().Address
+		query := &protocol.QueryMessageHeader{Topic: "orders", Key: "unknown", MaxNum: 1, EndTimestamp: math.MaxInt64}
+		for range burst {
+			c.Go(func() {
+				if _, err := c.Client.Invoke(c.Ctx, address, protocol.CodeQueryMessage, query, nil, protocol.QueryNotFound); err == nil {
+					answers.Add(1)
+				}
+			})
+		}
+		c.Pass(3 * time.Second) // longer than other requests wait for a worker
+		restore()
+		c.Until(func() string {
+			return simcluster.Unless(answers.Load() == burst && reads.Load() > 0, "%d queries are answered", answers.Load())
+		})
+	})
+}
+
 func TestOtherBrokerGroupsServeDuringARebuild(t *testing.T) {
 	runYoung(t, simcluster.Shared(2, 1), 2, time.Hour, func(c *cluster) {
 		n, catalog, other := c.Nodes[0], c.Groups[0], c.Groups[1]

@@ -43,7 +43,7 @@ func newViews(d *Deps) *views {
 
 func (v *views) Rules() []rpc.Rule {
 	return []rpc.Rule{
-		{Code: protocol.CodeQueryMessage, Class: protocol.Consume, Needs: rpc.OnTopic(users.ViewMessages), Follower: rpc.FollowerServes, SearchesArchive: true, SearchesKeys: true, Handle: v.byKey, RewriteHosts: rpc.HostMap.RewriteStoreHosts},
+		{Code: protocol.CodeQueryMessage, Class: protocol.Consume, Needs: rpc.OnTopic(users.ViewMessages), Follower: rpc.FollowerServes, SearchesArchive: true, Handle: v.byKey, RewriteHosts: rpc.HostMap.RewriteStoreHosts},
 		{Code: protocol.CodeViewMessageByID, Class: protocol.Consume, Needs: rpc.AnyUser, Follower: rpc.FollowerServes, ReadsDisk: true, Handle: v.byOffset, RewriteHosts: rpc.HostMap.RewriteStoreHosts,
 			Note: "Checks the permission for the message's own topic. RocketMQ 5.5.1 instead refuses a request that names another topic"},
 	}
@@ -125,10 +125,7 @@ func (v *views) lookUp(r *rpc.Request, q *protocol.QueryMessageHeader) {
 	if q.UniqueKey {
 		limit = uniqueMax
 	}
-	look := func() { v.workers.Serve(v.state, v.gate, r, func() error { return v.find(r, q, limit) }) }
-	if !v.workers.Submit(r, look) { // searching here would hold up the connection, which other clients may share
-		v.gate.Park(r, rpc.ErrOverload)
-	}
+	v.workers.Query(r, func() { v.workers.Serve(v.state, v.gate, r, func() error { return v.find(r, q, limit) }) })
 }
 
 func (v *views) find(r *rpc.Request, q *protocol.QueryMessageHeader, limit int) error {

@@ -40,20 +40,11 @@ func (r *Request) Messages(s *state.State) state.MessageReader {
 // or when the member stops. The limits of the connections on unanswered requests bound these goroutines.
 func (w *Workers) Go(r *Request, until time.Time, do func(ctx context.Context)) {
 	r.Park() // if too many are parked, r goes on counting against its connection's other limit
-	w.mu.Lock()
-	stopped := w.stopped.Err() != nil
-	if !stopped {
-		w.waiting.Go(func() {
-			defer r.Recover()
-			ctx, cancel := context.WithDeadline(w.stopped, until)
-			defer cancel()
-			do(ctx)
-		})
-	}
-	w.mu.Unlock()
-	if stopped {
-		r.Fail(ErrStopping)
-	}
+	w.start(r, func() {
+		ctx, cancel := context.WithDeadline(w.stopped, until)
+		defer cancel()
+		do(ctx)
+	})
 }
 
 // Serve calls serve for r, and handles its error as the dispatcher handles that of a handler. It is for work that a

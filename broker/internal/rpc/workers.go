@@ -3,6 +3,7 @@ package rpc
 import (
 	"context"
 	"sync"
+	"time"
 )
 
 const (
@@ -18,6 +19,7 @@ type Workers struct {
 	jobs     chan job
 	slowJobs chan job
 	turns    chan struct{} // semaphore of ServeFromArchive
+	queries  chan struct{} // semaphore of Query
 
 	mu      sync.Mutex // orders stop and the additions to waiting
 	stopped context.Context
@@ -39,7 +41,8 @@ func (j *job) run() {
 
 // NewWorkers returns a worker pool. Submitted work starts once Run is called.
 func NewWorkers() *Workers {
-	w := &Workers{jobs: make(chan job, workerQueue), slowJobs: make(chan job, workerQueue), turns: make(chan struct{}, archiveHandlersMax)}
+	w := &Workers{jobs: make(chan job, workerQueue), slowJobs: make(chan job, workerQueue), turns: make(chan struct{}, archiveHandlersMax),
+		queries: make(chan struct{}, workerCount)}
 	w.stopped, w.stop = context.WithCancel(context.Background())
 	return w
 }
@@ -55,6 +58,38 @@ func (w *Workers) Submit(r *Request, do func()) bool {
 		return true
 	default:
 		return false
+	}
+}
+
+// Query runs do, the work for a query by key, once it has its turn. It never blocks, and a query waits for as long as
+// anybody waits for its response. The limits of the connections on unanswered requests bound the waiting queries.
+func (w *Workers) Query(r *Request, do func()) {
+	w.start(r, func() {
+		select {
+		case w.queries <- struct{}{}:
+			defer func() { <-w.queries }()
+		case <-w.stopped.Done():
+			r.Fail(ErrStopping)
+			return
+		}
+		if r.Conn.Closed() || (r.Forwarded && time.Now().After(r.Deadline)) {
+			r.Fail(ErrOverload)
+		} else {
+			do()
+		}
+	})
+}
+
+// start runs do on a goroutine for which Run waits. It fails r instead if the workers have stopped.
+func (w *Workers) start(r *Request, do func()) {
+	w.mu.Lock()
+	stopped := w.stopped.Err() != nil
+	if !stopped {
+		w.waiting.Go((&job{r, do}).run)
+	}
+	w.mu.Unlock()
+	if stopped {
+		r.Fail(ErrStopping)
 	}
 }
 
