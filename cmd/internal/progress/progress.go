@@ -50,10 +50,13 @@ func (t *Tracker) Begin(cmd *cobra.Command) error {
 	if t.file == "" {
 		return nil
 	}
-	f, err := os.Open(t.file)
-	if errors.Is(err, fs.ErrNotExist) {
+	switch info, err := os.Lstat(t.file); {
+	case errors.Is(err, fs.ErrNotExist):
 		return t.write()
+	case err == nil && !info.Mode().IsRegular(): // such as /dev/null, which looks empty and would be replaced
+		return command.Usagef("--resume: %s is not a regular file; name a new file", t.file)
 	}
+	f, err := os.Open(t.file)
 	if err != nil {
 		return err
 	}

@@ -62,7 +62,10 @@ func TestOtherFilesAreRefused(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, name := range []string{"backup.tar", "other.json", ".", "missing/progress"} {
+	if err := os.Symlink(os.DevNull, filepath.Join(dir, "device")); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"backup.tar", "other.json", "device", ".", "missing/progress"} {
 		if _, _, err := begin("verify", filepath.Join(dir, name)); err == nil {
 			t.Errorf("%s was accepted", name)
 		}
