@@ -28,6 +28,7 @@ type GroupSummary struct {
 	DeadLetters int64          `json:"dead_letters,omitempty"`
 	Backlog     offset.Backlog `json:"backlog,omitzero"`
 	Abandoned   int64          `json:"abandoned,omitempty"`
+	Paused      bool           `json:"paused,omitempty"` // in any broker group
 	// LastUsed is the latest use of any of its subscriptions. It is zero if none has recorded one.
 	LastUsed time.Time `json:"last_used,omitzero"`
 }
@@ -36,6 +37,7 @@ func (s GroupSummary) plus(o GroupSummary) GroupSummary {
 	union := func(a, b []string) []string { return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b)))) }
 	s.Clients, s.Topics, s.Backlog = union(s.Clients, o.Clients), union(s.Topics, o.Topics), s.Backlog.Plus(o.Backlog)
 	s.Lag, s.Retries, s.DeadLetters, s.Abandoned = s.Lag+o.Lag, s.Retries+o.Retries, s.DeadLetters+o.DeadLetters, s.Abandoned+o.Abandoned
+	s.Paused = s.Paused || o.Paused
 	if o.LastUsed.After(s.LastUsed) {
 		s.LastUsed = o.LastUsed
 	}

@@ -61,6 +61,9 @@ func (a *summaries) serve(r *rpc.Request) error {
 
 func (a *summaries) summarize(group string, topics []string) admin.GroupSummary {
 	s := admin.GroupSummary{Abandoned: a.backlog.Abandoned(group), LastUsed: a.lastUse(group)}
+	if g := a.state.Group(group); g != nil {
+		s.Paused = !g.ConsumeEnable
+	}
 	view, _ := a.clients.Consumers.Group(group)
 	for _, c := range view.Clients {
 		s.Clients = append(s.Clients, c.ClientID)

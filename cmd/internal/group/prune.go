@@ -108,7 +108,7 @@ func (p *pruner) candidates(ctx context.Context, c *cluster) (names []string, er
 	var configs []protocol.SubscriptionGroupConfig
 	err = admin.Retry(ctx, c.client, func() (err error) { configs, err = c.admin.Groups(ctx, ""); return err })
 	for _, g := range configs {
-		if g.ConsumeEnable && !message.IsSystemGroup(g.GroupName) && strings.HasPrefix(g.GroupName, p.prefix) {
+		if !message.IsSystemGroup(g.GroupName) && strings.HasPrefix(g.GroupName, p.prefix) {
 			names = append(names, g.GroupName)
 		}
 	}
@@ -133,7 +133,7 @@ func (p *pruner) findIdle(ctx context.Context, c *cluster, names []string) (foun
 	found.Groups = []idleGroup{}
 	for _, name := range names {
 		switch s := sums[name]; {
-		case len(s.Clients) > 0:
+		case len(s.Clients) > 0 || s.Paused:
 		case s.LastUsed.IsZero():
 			found.Unknown = append(found.Unknown, name)
 		case time.Since(s.LastUsed) >= p.idle:

@@ -5,6 +5,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/spf13/cobra"
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
@@ -36,6 +39,13 @@ func TestListAndPrune(t *testing.T) {
 		if alone, err := newCluster(cl).summarize(t.Context(), s.Group); err != nil || alone != s {
 			t.Errorf("the list has %+v, and the consumer group alone %+v, %v", s, alone, err)
 		}
+	}
+	late := pruner{idle: time.Nanosecond} // the consumer group was paused after it had been listed
+	late.Timeout = time.Minute
+	cmd := &cobra.Command{}
+	cmd.SetContext(t.Context())
+	if deleted, err := late.deleteAll(cmd, newCluster(cl), []idleGroup{{summary: summary{Group: "pod-paused"}}}); err != nil || len(deleted) > 0 {
+		t.Errorf("deleted: %+v, %v", deleted, err)
 	}
 
 	for _, step := range []struct {
