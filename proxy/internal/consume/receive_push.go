@@ -169,7 +169,7 @@ func (r *renewals) roomLocked(now time.Time, hasBacklog bool) (room int, isIdle 
 		return 0, false
 	case !w.isQuick() && idle > 0 && (!hasBacklog || room <= idle):
 		return idle, true
-	case w.isQuick() && room < min(w.justFinished(now)/4, BatchMax): // it has enough to do until a larger answer fits
+	case w.isQuick() && room < w.reserve(now)/2: // it has enough to do until a larger answer fits
 		return 0, false
 	}
 	return room, w.isQuick()

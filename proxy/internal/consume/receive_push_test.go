@@ -3,6 +3,8 @@ package consume
 import (
 	"testing"
 	"time"
+
+	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 func TestOnlyABacklogFillsTheRoomBeyondTheIdleListeners(t *testing.T) {
@@ -14,6 +16,38 @@ func TestOnlyABacklogFillsTheRoomBeyondTheIdleListeners(t *testing.T) {
 		}
 		if room, waits := r.roomLocked(now, hasBacklog); room != want || waits == hasBacklog {
 			t.Errorf("backlog %t: room for %d, and waiting is %t", hasBacklog, room, waits)
+		}
+	}
+}
+
+// An instance works through a backlog, and is refilled whenever it has room.
+func TestAQuickInstanceGetsFullAnswersAndNoListenerIsIdle(t *testing.T) {
+	for _, c := range []struct {
+		listeners, leastAnswer int
+		job                    time.Duration
+	}{
+		{20, 400, 5 * time.Millisecond},
+		{20, 40, 50 * time.Millisecond},
+		{200, 100, 100 * time.Millisecond},
+		{200, 1, 200 * time.Millisecond},
+		{200, 1, 240 * time.Millisecond},
+	} {
+		r, now := renewals{held: map[lease]*renewal{}}, time.Now()
+		pause := c.job/time.Duration(c.listeners) + 1
+		var taken, finished int64
+		for step := range 5000 {
+			now = now.Add(pause)
+			delete(r.held, lease{receipt: protocol.Receipt{QueueOffset: finished}})
+			finished = min(finished+1, taken)
+			r.window.finish(c.job, true, len(r.held), now)
+			room, _ := r.roomLocked(now, true)
+			if isSteady := step > 2000; isSteady && (len(r.held) < c.listeners || (room > 0 && room < c.leastAnswer)) {
+				t.Fatalf("%+v: it holds %d messages and gets %d", c, len(r.held), room)
+			}
+			for range room {
+				r.held[lease{receipt: protocol.Receipt{QueueOffset: taken}}] = nil
+				taken++
+			}
 		}
 	}
 }

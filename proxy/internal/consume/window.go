@@ -99,6 +99,13 @@ func (w *window) justFinished(now time.Time) int {
 	return len(w.finished)
 }
 
+// reserve returns how many of a quick instance's just finished messages stand for work that waits in its cache. The
+// others stand for jobs that are running, perhaps on more listeners than are known.
+func (w *window) reserve(now time.Time) int {
+	horizon := w.horizon()
+	return int(time.Duration(w.justFinished(now)) * (horizon - w.jobTime) / horizon)
+}
+
 // knownListeners returns how many messages the instance is known to work on at a time.
 func (w *window) knownListeners() int {
 	if w.listeners > 0 {
