@@ -80,6 +80,7 @@ var GRPCCodes = []int32{
 	protocol.CodeCheckClientConfig, protocol.CodeGetTopicConfig, protocol.CodeGetSubscriptionGroupConfig, protocol.CodeQueryConsumerOffset,
 	protocol.CodeUpdateConsumerOffset, protocol.CodeGetMinOffset, protocol.CodeGetMaxOffset, protocol.CodeSearchOffsetByTimestamp,
 	protocol.CodeNotification, protocol.CodeGetConsumerListByGroup, protocol.CodePopLiteMessage, protocol.CodeLiteSubscriptionCtl, placement.CodeFixLayout,
+	protocol.CodePollingInfo,
 }
 
 const (
