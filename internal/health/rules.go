@@ -252,7 +252,7 @@ var (
 		"{consumer} is falling behind: its lag grew by {growth} in {seconds}, to {lag}.", checkGroup)
 	ConsumersFull = rule("consumers_full", Warning, "",
 		"Every gRPC push consumer of {consumer} holds as many messages as raftmq gives it, and the lag grows.",
-		"If the instances have idle listener threads, give the threads of one instance to raftmq group update {consumer} --listeners. Otherwise add instances.")
+		"If the instances have idle listener threads, give the threads of one instance to raftmq group create {consumer} --listeners. Otherwise add instances.")
 	ConsumerBehind = rule("consumer_behind", Warning, "RaftmqConsumerBehind",
 		"{consumer} is {seconds} behind, with a lag of {lag}.", checkGroup)
 	RetryBacklog = rule("retry_backlog", Warning, "RaftmqNoConsumer",

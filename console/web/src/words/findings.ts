@@ -65,7 +65,7 @@ export const findingsInChinese: Record<string, [summary: string, action: string]
   file_backup_old: ["{group} 最近一次备份到文件是在 {hours} 小时前，此后只有持续备份。", "请检查运行 raftmq backup create 的定时任务。如果不再需要备份文件，此警告会在一周后消失。"],
   no_consumer: ["{consumer} 堆积了 {lag} 条消息，且没有消费者。最早的消息已等待 {seconds}。", "请启动它的消费者；如果不再使用，请删除该消费者组，它的位点、重试消息和死信会随之丢失。"],
   lag_growing: ["{consumer} 的堆积正在增长：{seconds}内增加了 {growth} 条，达到 {lag} 条。", checkGroup],
-  consumers_full: ["{consumer} 的每个 gRPC Push 消费者持有的消息都已达到 raftmq 允许的上限，且堆积正在增长。", "如果实例有空闲的监听线程，请用 raftmq group update {consumer} --listeners 设置单个实例的线程数；否则请增加实例。"],
+  consumers_full: ["{consumer} 的每个 gRPC Push 消费者持有的消息都已达到 raftmq 允许的上限，且堆积正在增长。", "如果实例有空闲的监听线程，请用 raftmq group create {consumer} --listeners 设置单个实例的线程数；否则请增加实例。"],
   consumer_behind: ["{consumer} 的消费延迟为 {seconds}，堆积 {lag} 条消息。", checkGroup],
   retry_backlog: ["{consumer} 有 {count} 条消息等待重试。最早的消息已等待 {seconds}。", "请启动它的消费者，或排查它们为何不消费重试消息。raftmq group lag {consumer} 会显示重试队列。"],
   consumer_paused: ["{consumer} 已暂停，堆积了 {lag} 条消息。最早的消息已等待 {seconds}。", "请在控制台或用 raftmq group resume {consumer} 恢复消费。"],
