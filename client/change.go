@@ -46,6 +46,9 @@ type TopicChanged struct {
 	unmetRetention string // protocol.UnmetRetentionField of the topic that this one is a copy of
 }
 
+// UnmetRetention returns the value of [protocol.UnmetRetentionField] in the request for a planned change, or "".
+func (t *TopicChanged) UnmetRetention() string { return t.unmetRetention }
+
 // ChangeTopic makes or changes a topic on the leaders at addrs. The request carries the whole topic, so the topic is
 // read first. Nothing is changed anywhere if messages would be hidden anywhere (ErrUnread); two changes at the same
 // time are not kept apart. Where the change fails the others get it all the same: they are returned beside the error.

@@ -22,6 +22,8 @@ type ChangeCheck struct {
 	Access    bool                               `json:"access,omitempty"`     // any rule or quota changes
 	NewTopics int                                `json:"new_topics,omitempty"` // in all, for the limit on topics
 	Overrides map[string]string                  `json:"overrides,omitempty"`  // settings of UPDATE_BROKER_CONFIG; releases before 0.9 ignore them
+
+	UnmetRetention string `json:"-"` // Preflight sends it as protocol.UnmetRetentionField, like the change itself
 }
 
 // UserCheck is a user that is to be created, changed or deleted.

@@ -56,8 +56,12 @@ func Preflight(ctx context.Context, leaders []Leader, check func(i int) ChangeCh
 // refusalOf ignores users and ACL rules. They are the same in all broker groups, and one that has an old copy of them
 // must not prevent a revocation.
 func refusalOf(ctx context.Context, leader Leader, check ChangeCheck) error {
+	header := WithField{nil, FieldPreflight, "true"}
+	if check.UnmetRetention != "" {
+		header = WithField{header, protocol.UnmetRetentionField, check.UnmetRetention}
+	}
 	var result CheckResult
-	err := leader.InvokeJSON(ctx, CodeCheckChanges, WithField{nil, FieldPreflight, "true"}, check, &result)
+	err := leader.InvokeJSON(ctx, CodeCheckChanges, header, check, &result)
 	if client.IsCode(err, protocol.NoPermission) && !client.IsUnauthorized(err) && !errors.As(err, new(denial)) {
 		return err
 	}

@@ -38,6 +38,12 @@ func TestARetentionBeyondTheLogRefusesNoOtherChange(t *testing.T) {
 		"update in all broker groups": func(c *cluster, _ placement.Cluster) error {
 			return c.changeEverywhere(client.TopicChange{Name: orders, Perm: &readOnly, Attributes: "+dedup.window=2m"})
 		},
+		"update after a preflight": func(c *cluster, op placement.Cluster) error {
+			leaders, err := c.client.Admin().Leaders(c.ctx, "")
+			c.must(err)
+			_, err = op.Put(c.ctx, client.TopicChange{Name: orders, Perm: &readOnly}, placement.Where{Brokers: leaders})
+			return err
+		},
 		"resize": func(c *cluster, op placement.Cluster) error {
 			return resize(c.ctx, newResizer(op), placement.Target{Groups: named("g0", "g1")})
 		},

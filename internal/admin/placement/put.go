@@ -116,7 +116,7 @@ func checkOf(change client.TopicChange, t client.TopicChanged) admin.ChangeCheck
 		delete(wanted.Attributes, "+"+strings.TrimLeft(name, "+-")) // the last mention counts
 		wanted.Attributes[name] = value
 	}
-	check := admin.ChangeCheck{Topics: []protocol.TopicConfig{wanted}}
+	check := admin.ChangeCheck{Topics: []protocol.TopicConfig{wanted}, UnmetRetention: t.UnmetRetention()}
 	if t.Was == nil {
 		check.NewTopics = 1
 	}
