@@ -14,6 +14,7 @@ import (
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/dev"
+	"github.com/raftmq/raftmq/cmd/internal/invocation"
 	"github.com/raftmq/raftmq/cmd/internal/node/pod"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/console"
@@ -90,6 +91,9 @@ func (o *memberFlags) resolveNode(cmd *cobra.Command, args []string) (*localMemb
 	}
 	if r.config.Layout() != nil && !slices.Contains(own.Nodes(), r.node) {
 		r.start += " --join " + strings.Join(r.config.RaftAddresses(r.config.Brokers[0].Name), ",")
+	}
+	if invocation.InContainer(o.admin.Settings.Env.Environ) {
+		r.start = "docker start CONTAINER"
 	}
 	if pod.SwitchOf(r.config.NodeDir(r.node)).IsOff() {
 		r.start = "raftmq node start " + r.named

@@ -53,3 +53,12 @@ func defaultGateway(routes string) netip.Addr {
 	}
 	return netip.Addr{}
 }
+
+// howToRun adds to a raftmq command that needs this node's files how to run it, if the node is in a container.
+func (p *process) howToRun(command string) string {
+	if !p.inContainer {
+		return command
+	}
+	return command + "\nrun it with docker exec. If this container stops, use a new one with the same mounts, network and environment, as in: " +
+		"docker compose run --rm SERVICE " + strings.TrimPrefix(command, "raftmq ")
+}

@@ -23,6 +23,16 @@ func TestTheAdviceFitsWhereTheProcessRuns(t *testing.T) {
 	}
 }
 
+func TestACommandForAStoppedContainerOmitsTheEntryPoint(t *testing.T) {
+	const command = "raftmq raft rejoin --node n1"
+	if got := (&process{}).howToRun(command); got != command {
+		t.Errorf("outside a container: %q", got)
+	}
+	if got := (&process{inContainer: true}).howToRun(command); !strings.HasSuffix(got, "docker compose run --rm SERVICE raft rejoin --node n1") {
+		t.Errorf("in a container: %q", got)
+	}
+}
+
 func TestDefaultGateway(t *testing.T) {
 	const local = "Iface\tDestination\tGateway\tFlags\neth0\t000011AC\t00000000\t0001\n"
 	if got := defaultGateway(local + "eth0\t00000000\t010011AC\t0003\n"); got != netip.MustParseAddr("172.17.0.1") {

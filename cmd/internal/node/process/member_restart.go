@@ -135,7 +135,8 @@ func (ms *members) advise(m *member, err error) error {
 	}
 	g := m.currentGroup()
 	if errors.Is(err, raftlog.ErrSuperseded) {
-		return fmt.Errorf("%w\nits data is unchanged; set that aside and join the others with: %s --group %s", err, cmp.Or(ms.rejoin, "raftmq raft rejoin"), g.Name)
+		return fmt.Errorf("%w\nits data is unchanged; set that aside and join the others with: %s", err,
+			ms.process.howToRun(cmp.Or(ms.rejoin, "raftmq raft rejoin")+" --group "+g.Name))
 	}
 	if ms.rejoin == "" || len(g.Peers) < 2 {
 		return fmt.Errorf("%w\nnothing was changed in %s, and this broker group has no other member to restore from: restore a backup, or move the directory away to start empty", err, ms.process.config.MemberDir(ms.node, g.Name))
@@ -144,10 +145,7 @@ func (ms *members) advise(m *member, err error) error {
 	if len(ms.list()) > 1 {
 		next += " --group " + g.Name
 	}
-	if ms.process.inContainer {
-		next += "\nrun it with docker exec, or if this container stops, with docker run --volumes-from in the same network"
-	}
-	return fmt.Errorf("%w\nnothing was changed on disk; next step, while the other members serve: %s", err, next)
+	return fmt.Errorf("%w\nnothing was changed on disk; next step, while the other members serve: %s", err, ms.process.howToRun(next))
 }
 
 // awaitRestart waits until due, a reload or the end of a pause, and reports false if ctx ends first. Meanwhile it
