@@ -160,6 +160,7 @@ var probes = map[int32]probe{
 	msgsearch.CodeSearch:    {fields: "topic=$topic", body: `{}`},
 	admin.CodeTrimTopic:     {fields: "topic=$topic", body: `[0]`},
 	admin.CodeCheckChanges:  {body: `{}`},
+	admin.CodePreflight:     {body: `{"topics":[{"topicName":"$topic","readQueueNums":1,"writeQueueNums":1,"perm":6}]}`},
 
 	protocol.CodeGetGroupInstances: {fields: "consumerGroup=$group"},
 	admin.CodeSubscriptions:        {fields: "group=$group"},

@@ -138,7 +138,7 @@ func (c *Checking) merge(known *broker.Refusals) {
 func managesAccess(code int32) bool {
 	isAuthRequest := code >= protocol.CodeAuthCreateUser && code <= protocol.CodeAuthListACL
 	isPlainACLRequest := code >= protocol.CodeUpdateAndCreateACLConfig && code <= protocol.CodeGetBrokerClusterACLConfig
-	return isAuthRequest || isPlainACLRequest || code == admin.CodeCheckChanges
+	return isAuthRequest || isPlainACLRequest || code == admin.CodePreflight
 }
 
 func (c *Checking) add(r *broker.Refusal) {

@@ -232,7 +232,8 @@ func (p Policy) limit(ctx context.Context, last bool) (context.Context, context.
 // readOnly has the queries that operations send. Every other request counts as a change.
 var readOnly = map[int32]bool{
 	protocol.CodeAuthGetUser: true, protocol.CodeAuthListUser: true, protocol.CodeAuthGetACL: true, protocol.CodeAuthListACL: true,
-	protocol.CodeGetSubscriptionGroupConfig: true, CodeListQuotas: true, CodeCheckChanges: true, CodeCatalogInventory: true, CodeSubscriptions: true,
+	protocol.CodeGetSubscriptionGroupConfig: true, CodeListQuotas: true, CodeCheckChanges: true, CodePreflight: true,
+	CodeCatalogInventory: true, CodeSubscriptions: true,
 	protocol.CodeGetAllSubscriptionGroupConfig: true, protocol.CodeGetTopicConfig: true, protocol.CodeGetTopicStatsInfo: true,
 	CodeGroupSummaries: true,
 }

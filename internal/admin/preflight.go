@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/reqcode"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// FieldPreflight restricts a ChangeCheck to its topics and consumer groups, so that it needs no permission on the
-// cluster.
-const FieldPreflight = "preflight"
+// CodePreflight is CodeCheckChanges for topics and consumer groups alone, and needs no permission on the cluster.
+// Releases before 0.11 do not serve it.
+const CodePreflight int32 = reqcode.Preflight
 
 // preflightTimeout is short, because a broker group that is down must not hold up the change in the others.
 const preflightTimeout = time.Second
@@ -56,12 +57,12 @@ func Preflight(ctx context.Context, leaders []Leader, check func(i int) ChangeCh
 // refusalOf ignores users and ACL rules. They are the same in all broker groups, and one that has an old copy of them
 // must not prevent a revocation.
 func refusalOf(ctx context.Context, leader Leader, check ChangeCheck) error {
-	header := WithField{nil, FieldPreflight, "true"}
+	var header protocol.Header
 	if check.UnmetRetention != "" {
-		header = WithField{header, protocol.UnmetRetentionField, check.UnmetRetention}
+		header = WithField{nil, protocol.UnmetRetentionField, check.UnmetRetention}
 	}
 	var result CheckResult
-	err := leader.InvokeJSON(ctx, CodeCheckChanges, header, check, &result)
+	err := leader.InvokeJSON(ctx, CodePreflight, header, check, &result)
 	if client.IsCode(err, protocol.NoPermission) && !client.IsUnauthorized(err) && !errors.As(err, new(denial)) {
 		return err
 	}

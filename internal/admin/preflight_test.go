@@ -40,7 +40,7 @@ func TestAChangeThatSomeBrokerGroupsWouldRefuseIsMadeInNone(t *testing.T) {
 			l := Leaders{Policy: Policy{Retry: true, Timeout: 3 * preflightTimeout}}
 			for kind := range strings.FieldsSeq(c.leaders) {
 				l.All = append(l.All, Leader{kind, func(ctx context.Context, code int32, _ protocol.Header, _ []byte) (*remoting.Command, error) {
-					switch isCheck := code == CodeCheckChanges; {
+					switch isCheck := code == CodePreflight; {
 					case kind == "silent":
 						<-ctx.Done()
 						return nil, ctx.Err()

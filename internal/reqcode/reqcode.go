@@ -36,6 +36,7 @@ const (
 	CheckStore          = 32_194 // broker/internal/rpc
 	TrimTopic           = 32_198 // internal/admin
 	CheckChanges        = 32_199 // internal/admin
+	Preflight           = 32_200 // internal/admin
 	FindCopies          = 32_203 // internal/admin/msgtrace
 	AuditResend         = 32_204 // internal/admin/deadletter
 	SearchMessages      = 32_205 // internal/admin/msgsearch

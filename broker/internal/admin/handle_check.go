@@ -12,8 +12,8 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// changeChecker serves CHECK_CHANGES, which RocketMQ does not have. It runs the validation of the handlers that make
-// the changes, so that raftmq apply can refuse a whole file before it changes anything.
+// changeChecker serves CHECK_CHANGES and PREFLIGHT, which RocketMQ does not have. It runs the validation of the
+// handlers that make the changes, so that a tool can refuse a whole file or command before it changes anything.
 type changeChecker struct {
 	topics  *topicAdmin
 	groups  *groupAdmin
@@ -26,21 +26,15 @@ func newChangeChecker(d *Deps) *changeChecker {
 }
 
 func (h *changeChecker) Rules() []rpc.Rule {
-	return []rpc.Rule{{Code: admin.CodeCheckChanges, Name: "CHECK_CHANGES", Class: protocol.Admin, Needs: needsForCheck,
-		Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: h.check}}
-}
-
-func isPreflight(r *rpc.Request) bool {
-	_, is := r.Ext.Get(admin.FieldPreflight)
-	return is
-}
-
-// needsForCheck requires nothing for a preflight, because checkEach asks for the permission on each of its subjects.
-func needsForCheck(r *rpc.Request, need rpc.Require) {
-	if !isPreflight(r) {
-		need(rpc.ClusterResource, access.Get)
+	return []rpc.Rule{
+		{Code: admin.CodeCheckChanges, Name: "CHECK_CHANGES", Class: protocol.Admin, Needs: rpc.OnCluster(access.Get),
+			Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: h.check},
+		{Code: admin.CodePreflight, Name: "PREFLIGHT", Class: protocol.Admin, Needs: rpc.AnyUser, // checkEach checks each subject
+			Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: h.check},
 	}
 }
+
+func isPreflight(r *rpc.Request) bool { return r.Code == admin.CodePreflight }
 
 func (h *changeChecker) check(r *rpc.Request) error {
 	var c admin.ChangeCheck
