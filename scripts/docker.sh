@@ -22,7 +22,7 @@ if [ -z "${DOCKER_WORK-}" ]; then
   [ $# = 0 ] || ln -s "$(realpath "$1")" "$work/dist"
   find_docker_tools
   for client in go java-$java; do "$root/scripts/compat-pair.sh" $client build; done
-  [[ $parts != *testcontainers* ]] || RAFTMQ_IMAGE='' "${maven[@]}" "-Dtarget=$work/junit" # only fetches and compiles
+  [[ $parts != *testcontainers* ]] || TEST_IMAGE='' "${maven[@]}" "-Dtarget=$work/junit" # only fetches and compiles
   DOCKER_WORK=$work unshare --net --mount --pid --fork --mount-proc --kill-child "$0" "$work/dist" $parts
   exit
 fi
@@ -183,7 +183,7 @@ END
 testcontainers() {
   # Each of these settings spares an image that Testcontainers would pull.
   TESTCONTAINERS_RYUK_DISABLED=true TESTCONTAINERS_CHECKS_DISABLE=true TESTCONTAINERS_HOST_OVERRIDE=127.0.0.1 \
-    RAFTMQ_IMAGE=raftmq:$version "${maven[@]}" -o "-Dtarget=$work/junit"
+    TEST_IMAGE=raftmq:$version "${maven[@]}" -o "-Dtarget=$work/junit"
   expect 'Tests run: 1, Failures: 0, Errors: 0, Skipped: 0' cat "$work/junit/surefire-reports/example.ContainerTest.txt"
 }
 
