@@ -51,8 +51,8 @@ func TestExamples(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// README.md is the only file, and compose needs a container engine.
-	if dirs, tested := len(entries)-2, len(examples)+len(fixtures); dirs != tested {
+	// README.md is the only file, and scripts/docker.sh runs the two Compose files.
+	if dirs, tested := len(entries)-3, len(examples)+len(fixtures); dirs != tested {
 		t.Errorf("%s has %d directories to run, but the tests run %d", examplesDir, dirs, tested)
 	}
 	for _, e := range examples {
