@@ -13,6 +13,7 @@ type options struct {
 	tools, raftmq, baseline, peers, docs, only string
 	rounds, mixedRounds, mixedRate             int
 	each, mixedEach, warmUp, warmUpMax, limit  time.Duration
+	withProxy                                  bool
 }
 
 func (o *options) resultsFile() string { return filepath.Join(o.docs, "performance.jsonl") }
@@ -22,6 +23,7 @@ func main() {
 	flag.StringVar(&o.tools, "tools", "", "`directory` that scripts/measure/performance.sh has prepared")
 	flag.StringVar(&o.raftmq, "raftmq", "", "`program` to measure")
 	flag.StringVar(&o.baseline, "baseline", "", "another raftmq `program`; the comparison is printed, and stays out of the page")
+	flag.BoolVar(&o.withProxy, "proxy", false, "also measure RocketMQ's gRPC proxy, which needs a long warm-up; the comparison is printed, and stays out of the page")
 	flag.StringVar(&o.peers, "peers", "", "`versions` of the peers, for the page")
 	flag.StringVar(&o.docs, "docs", "docs", "`directory` of performance.md; a run replaces its tables, its chart and performance.jsonl")
 	flag.StringVar(&o.only, "only", "", "measure only the systems whose names match this `regexp`")

@@ -30,25 +30,23 @@ func diskWrites(x sample) float64 { return x.DiskWrites }
 var (
 	steadyLatency = figure{title: "End-to-end p99 at 1,000 msg/s, ms", section: latencySection, level: steadyRate, value: p99}
 	sendLatency   = figure{title: "Send p99 at 1,000 msg/s, ms", section: sendLatencySection, level: steadyRate, value: p99}
-	pops          = figure{title: "Popped, msg/s", section: popSection, level: popsInFlight, value: rate}
-	acks          = figure{title: "Acknowledged, msg/s", section: ackSection, level: popsInFlight, value: rate}
+	pops          = figure{title: "`raftmq bench receive`, popped msg/s", section: popSection, level: popsInFlight, value: rate}
+	acks          = figure{title: "`raftmq bench receive`, acknowledged msg/s", section: ackSection, level: popsInFlight, value: rate}
 
 	grpcE2EFigures = []figure{
-		{title: "Messages per second", section: grpcE2ESection, level: e2eThreads, value: rate, spread: true},
-		{title: "CPU, µs", section: grpcE2ESection, level: e2eThreads, value: cpu, spread: true},
+		{title: "Java producer and push consumer, msg/s", section: grpcE2ESection, level: e2eThreads, value: rate},
+		{title: "Java producer and push consumer, CPU per message, µs", section: grpcE2ESection, level: e2eThreads, value: cpu},
 	}
 	sendCosts = []figure{
-		{title: "CPU, µs", section: remotingSection, level: slices.Max(threadCounts), value: cpu},
-		{title: "Busiest process, µs", section: remotingSection, level: slices.Max(threadCounts), value: busiestCPU},
+		{title: "CPU of all servers, µs", section: remotingSection, level: slices.Max(threadCounts), value: cpu},
+		{title: "CPU of the busiest process, µs", section: remotingSection, level: slices.Max(threadCounts), value: busiestCPU},
 		{title: "Disk writes a second", section: remotingSection, level: slices.Max(threadCounts), value: diskWrites},
 	}
 	mixedFigures = []figure{
-		{title: "CPU, cores", section: mixedSection, value: func(x sample) float64 { return x.Cores }, spread: true},
-		{title: "Busiest process, µs a message", section: mixedSection, value: busiestCPU},
+		{title: "CPU, cores", section: mixedSection, value: func(x sample) float64 { return x.Cores }},
 		{title: "Memory, MiB", section: mixedSection, value: func(x sample) float64 { return x.Memory }},
-		{title: "Written, MiB/s", section: mixedSection, value: func(x sample) float64 { return x.Written }},
 		{title: "Disk writes a second", section: mixedSection, value: diskWrites},
-		{title: "End-to-end p99, ms", section: mixedSection, value: p99, spread: true},
+		{title: "End-to-end p99, ms", section: mixedSection, value: p99},
 	}
 )
 
@@ -100,25 +98,32 @@ func fill(page string, blocks map[string]string) (string, error) {
 func (r *results) blocks() map[string]string {
 	var generator []figure
 	for _, n := range sendsInFlight {
-		generator = append(generator, figure{title: thousands(n) + " in flight", section: generatorSection, level: n, value: rate, spread: true})
+		generator = append(generator, figure{title: thousands(n) + " in flight", section: generatorSection, level: n, value: rate})
 	}
-	generator = append(generator, figure{title: "Its p99, ms", section: generatorSection, level: slices.Max(sendsInFlight), value: p99})
 	roundTrip := figure{section: delaySection, level: 1, value: func(x sample) float64 { return x.RoundTrip }}
+	everyMode := []string{raftmq, rocketMQSync, rocketMQAsync, rocketMQSingle}
+	withoutAsync := []string{raftmq, rocketMQSync, rocketMQSingle}
 	return map[string]string{
-		"setting": fmt.Sprintf("Measured on %s, with %s, %s. Samples last %.2g–%.2g s, and JVMs warm up for at least %.0f s.\n",
-			r.Machine, r.Version, r.Peers, r.Seconds*2/3, r.Seconds*remotingLength, r.WarmUpSeconds),
-		"remoting": r.table(append(threadRates(remotingSection), sendCosts...), raftmq, raftmqOneGroup, rocketMQSync, rocketMQAsync, rocketMQSingle),
-		"delay": r.table(threadRates(delaySection), raftmq, rocketMQSync, rocketMQSingle) +
+		"setting": fmt.Sprintf("All figures are those of %s, on %s. The peers are %s. The comparisons come from one run of `scripts/measure/performance.sh %s`.\n",
+			r.Version, r.Machine, r.Peers, r.Flags),
+		"remoting":   r.table(threadRates(remotingSection), everyMode...),
+		"send-costs": r.table(sendCosts, everyMode...),
+		"delay": r.table(threadRates(delaySection), withoutAsync...) +
 			fmt.Sprintf("\nAn idle round trip took %s ms.\n", r.cell(raftmq, roundTrip)),
-		"grpc": r.table(threadRates(grpcSection), raftmq, rocketMQProxy) +
-			fmt.Sprintf("\nWith %d in flight, `raftmq bench receive` pops %s messages per second and acknowledges %s (%s rounds).\n",
-				popsInFlight, r.cell(raftmq, pops), r.cell(raftmq, acks), r.rounds(raftmq, pops)),
-		"grpc-e2e":  r.table(grpcE2EFigures, raftmq, rocketMQProxy),
+		"grpc":      r.list(raftmq, grpcFigures()),
 		"generator": r.table(generator, raftmq, raftmqOneGroup, rocketMQSync, jetStreamSync, raftmqAsync, jetStream),
-		"mixed":     r.table(mixedFigures, raftmq, rocketMQSync, rocketMQSingle),
-		"latency": fmt.Sprintf("![p99 latency against offered load](%s)\n\n", chartFile) +
-			r.table([]figure{sendLatency, steadyLatency}, raftmq, rocketMQSync, rocketMQSingle),
+		"mixed":     r.table(mixedFigures, withoutAsync...),
+		"latency": r.table([]figure{sendLatency, steadyLatency}, withoutAsync...) +
+			fmt.Sprintf("\n![p99 latency against offered load](%s)\n", chartFile),
 	}
+}
+
+func grpcFigures() (figures []figure) {
+	for _, f := range threadRates(grpcSection) {
+		f.title = "Java producer with " + f.title + ", msg/s"
+		figures = append(figures, f)
+	}
+	return slices.Concat(figures, grpcE2EFigures, []figure{pops, acks})
 }
 
 func threadRates(section string) (figures []figure) {
@@ -127,7 +132,7 @@ func threadRates(section string) (figures []figure) {
 		if n == 1 {
 			title = "1 thread"
 		}
-		figures = append(figures, figure{title: title, section: section, level: n, value: rate, spread: true})
+		figures = append(figures, figure{title: title, section: section, level: n, value: rate})
 	}
 	return figures
 }
@@ -153,6 +158,15 @@ func (r *results) table(figures []figure, systems ...string) string {
 	return markdownTable(titles, rows)
 }
 
+// list has a row for each figure of one system.
+func (r *results) list(system string, figures []figure) string {
+	rows := ""
+	for _, f := range figures {
+		rows += row(f.title, r.cell(system, f))
+	}
+	return markdownTable([]string{"Load", system + " (" + r.rounds(system, figures...) + " rounds)"}, rows)
+}
+
 // comparison sets raftmq beside the baseline and replicated RocketMQ, or for gRPC a single one.
 func (r *results) comparison() string {
 	var rates, costs []figure
@@ -164,7 +178,7 @@ func (r *results) comparison() string {
 	rows := ""
 	figures := slices.Concat(rates, costs, []figure{sendLatency, steadyLatency, pops, acks})
 	for _, f := range grpcE2EFigures {
-		f.title = "gRPC end to end: " + f.title
+		f.title = "gRPC: " + f.title
 		figures = append(figures, f)
 	}
 	for _, f := range mixedFigures {
@@ -172,13 +186,12 @@ func (r *results) comparison() string {
 		figures = append(figures, f)
 	}
 	for _, f := range figures {
-		f.spread = true
 		rocketMQ := rocketMQSync
 		if f.section == grpcE2ESection {
 			rocketMQ = rocketMQProxy
 		}
 		rows += row(f.title, r.cell(raftmq, f), r.cell(baseline, f), r.cell(rocketMQ, f),
-			summary(r.ratios(baseline, f), true), summary(r.ratios(rocketMQ, f), true),
+			summary(r.ratios(baseline, f)), summary(r.ratios(rocketMQ, f)),
 			r.rounds(raftmq, f)+", "+r.rounds(baseline, f)+", "+r.rounds(rocketMQ, f))
 	}
 	return markdownTable([]string{"Median (range)", r.Version, cmp.Or(r.Baseline, baseline), "RocketMQ", "Over baseline", "Over RocketMQ", "Rounds"}, rows)
@@ -191,19 +204,21 @@ func markdownTable(titles []string, rows string) string {
 		rows += fmt.Sprintf("\n† Over %g %% of a round's requests failed.\n", 100*failedShareMax)
 	}
 	if strings.Contains(rows, "‡") {
-		rows += "\n‡ Understates RocketMQ, whose JVMs were still compiling.\n"
+		rows += "\n‡ No figure, because RocketMQ's JVMs were still compiling.\n"
 	}
 	return row(titles...) + strings.Repeat("|---", len(titles)) + "|\n" + rows
 }
 
+// cell leaves out the figure of a JVM that was not warm, because it would understate RocketMQ.
 func (r *results) cell(system string, f figure) string {
-	text := summary(r.values(system, f), f.spread)
+	compiling := f
+	compiling.value = func(x sample) float64 { return x.Compiling }
+	if bench.SpreadOf(r.values(system, compiling)).Median > compilingShareMax {
+		return "‡"
+	}
+	text := summary(r.values(system, f))
 	if slices.ContainsFunc(r.matching(system, f), func(x sample) bool { return x.Failed > failedShareMax }) {
 		text += "†"
-	}
-	f.value = func(x sample) float64 { return x.Compiling }
-	if bench.SpreadOf(r.values(system, f)).Median > compilingShareMax {
-		text += "‡"
 	}
 	return text
 }
@@ -220,12 +235,13 @@ func (r *results) rounds(system string, figures ...figure) string {
 	return strconv.Itoa(counts[0])
 }
 
-func summary(values []float64, spread bool) string {
+// summary returns the median and the range.
+func summary(values []float64) string {
 	s := bench.SpreadOf(values)
 	switch {
 	case len(values) == 0:
 		return "–"
-	case len(values) == 1 || !spread:
+	case len(values) == 1:
 		return number(s.Median)
 	}
 	return fmt.Sprintf("%s (%s–%s)", number(s.Median), number(s.Min), number(s.Max))

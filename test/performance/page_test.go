@@ -13,7 +13,8 @@ const interrupted = `{"version":"raftmq"}
 {"round":1,"system":"raftmq","section":"remoting","level":1,"messages_per_second":1000}
 {"round":2,"system":"raftmq","section":"remoting","level":1,"messages_per_second":12345}
 {"round":3,"system":"raftmq","section":"remoting","level":1,"messages_per_second":2000}
-{"round":3,"system":"RocketMQ, replicated","section":"remoting","level":1,"messages_per_second":4000,"failed_share":0.5,"compiling_share":0.5}
+{"round":3,"system":"RocketMQ, replicated","section":"remoting","level":1,"messages_per_second":4000,"failed_share":0.5}
+{"round":3,"system":"RocketMQ, replicated","section":"remoting","level":16,"messages_per_second":5000,"compiling_share":0.5}
 {"round":4,"system":"raftmq","section":"curve","level":500,"p99_ms":3}
 {"round":4,"system":"raftmq","section":"curve","level":2000,"p99_ms":4}
 {"round":5,"system":"raftmq","section":"curve","level":2000,"overloaded":true}
@@ -35,7 +36,7 @@ func TestInterruptedRunIsRendered(t *testing.T) {
 	if again, _ := fill(page, r.blocks()); again != page {
 		t.Error("rendering again changes the page")
 	}
-	for _, want := range []string{"| raftmq (0–3) | 2,000 (1,000–12,300) | – |", "| 4,000†‡ |", notMeasured} {
+	for _, want := range []string{"| raftmq (0–3) | 2,000 (1,000–12,300) | – |", "| 4,000† | ‡ |", notMeasured} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page lacks %q:\n%s", want, page)
 		}

@@ -51,7 +51,9 @@ func (r *runner) plan() (first, second, mixed []*turn) {
 	first = []*turn{newTurn(single, r.steady, r.remoting), newTurn(unflushed, r.remoting), newTurn(replicated, r.steady, r.remoting),
 		newTurn(ours, r.steady, r.remoting, r.pop)}
 	mixed = []*turn{newTurn(single, r.mixed), newTurn(replicated, r.mixed), newTurn(ours, r.mixed)}
-	second = []*turn{newTurn(r.proxySystem(single, 22200), r.grpc, r.grpcEndToEnd)}
+	if r.withProxy {
+		second = append(second, newTurn(r.proxySystem(single, 22200), r.grpc, r.grpcEndToEnd))
+	}
 	if r.baseline != "" {
 		other := r.raftmqSystem(baseline, r.baseline, 3)
 		first = append(first, newTurn(other, r.steady, r.remoting, r.pop))
@@ -59,10 +61,10 @@ func (r *runner) plan() (first, second, mixed []*turn) {
 		mixed = append(mixed, newTurn(other, r.mixed))
 	}
 	return first, append(second,
-		newTurn(ours, r.grpc, r.grpcEndToEnd, r.delayed, r.generator, r.curve),
 		newTurn(single, r.delayed, r.curve),
 		newTurn(replicated, r.delayed, r.generator, r.curve),
-		newTurn(r.raftmqSystem(raftmqOneGroup, r.raftmq, 1), r.remoting, r.generator),
+		newTurn(ours, r.grpc, r.grpcEndToEnd, r.delayed, r.generator, r.curve),
+		newTurn(r.raftmqSystem(raftmqOneGroup, r.raftmq, 1), r.generator),
 		newTurn(jetStreamSystem(jetStreamSync, "always"), r.publish),
 		newTurn(r.raftmqSystem(raftmqAsync, r.raftmq, 3), r.generator),
 		newTurn(jetStreamSystem(jetStream, "2m"), r.publish),
@@ -142,7 +144,7 @@ func (r *runner) record(s *system, samples ...sample) error {
 }
 
 func describeSetting(o *options) (s setting, err error) {
-	s = setting{Peers: o.peers, Seconds: o.each.Seconds(), WarmUpSeconds: o.warmUp.Seconds(), LoadBefore: find("/proc/loadavg", `(\S+)`),
+	s = setting{Peers: o.peers, Flags: o.planFlags(), LoadBefore: find("/proc/loadavg", `(\S+)`),
 		Machine: fmt.Sprintf("%d cores (%s), Linux %s", runtime.NumCPU(), find("/proc/cpuinfo", `model name\s*: (.*)`),
 			find("/proc/sys/kernel/osrelease", `(\d+\.\d+)`))}
 	if s.Version, err = version(o.raftmq); err == nil && o.baseline != "" {
@@ -151,10 +153,19 @@ func describeSetting(o *options) (s setting, err error) {
 	return s, err
 }
 
+// planFlags returns the flags that repeat this run's plan.
+func (o *options) planFlags() string {
+	return fmt.Sprintf("-rounds %d -each %v -warm-up %v -warm-up-max %v -mixed-rounds %d -mixed-each %v -mixed-rate %d",
+		o.rounds, o.each, o.warmUp, o.warmUpMax, o.mixedRounds, o.mixedEach, o.mixedRate)
+}
+
+// version returns a program's release and commit.
 func version(program string) (string, error) {
 	out, err := output("", 0, program, "version")
-	line, _, _ := strings.Cut(string(out), "\n")
-	return line, err
+	release, rest, _ := strings.Cut(string(out), "\n")
+	release, _, _ = strings.Cut(release, " (")
+	commit, _, _ := strings.Cut(strings.TrimSpace(rest), ",")
+	return fmt.Sprintf("%s (%s)", release, commit), err
 }
 
 // find returns the first submatch of a pattern in a file.

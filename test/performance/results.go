@@ -43,7 +43,7 @@ const (
 	e2eThreads        = 128
 	remotingLength    = 3    // times the usual length of a sample, because short ones understate RocketMQ
 	failedShareMax    = 0.01 // a higher share of failed requests is marked in tables
-	compilingShareMax = 0.1  // a higher median share means that a JVM was not warm, and is marked in tables
+	compilingShareMax = 0.1  // a higher median share means that a JVM was not warm, and tables leave the figure out
 )
 
 var (
@@ -54,13 +54,12 @@ var (
 
 // setting is the first line of the results file.
 type setting struct {
-	Version       string  `json:"version"`
-	Baseline      string  `json:"baseline,omitempty"`
-	Peers         string  `json:"peers"`
-	Machine       string  `json:"machine"`
-	LoadBefore    string  `json:"load_before"`
-	Seconds       float64 `json:"sample_seconds"`
-	WarmUpSeconds float64 `json:"warm_up_seconds"`
+	Version    string `json:"version"`
+	Baseline   string `json:"baseline,omitempty"`
+	Peers      string `json:"peers"`
+	Machine    string `json:"machine"`
+	LoadBefore string `json:"load_before"`
+	Flags      string `json:"flags"`
 }
 
 // sample is any later line.
@@ -112,7 +111,6 @@ type figure struct {
 	section string
 	level   int
 	value   func(sample) float64
-	spread  bool // the page shows the lowest and highest value too
 }
 
 func (r *results) matching(system string, f figure) []sample {
