@@ -7,15 +7,16 @@
 # Options: version=5.5.0 (of RocketMQ: two masters, a NameServer and the clients; 4.x has no timed messages and no pop)  port=21800 (21800 to 21999)
 #   dir=(temporary; kept after a failure)  raftmq=(TEST_BINARY, or built)  lib=(the directory of RocketMQ's jars; fetched)
 #   from=masters (or dledger: one DLedger group, whose converted files start raftmq, and whose leader is killed during the copy)
+#   order=consumers (or producers: they move to raftmq while a consumer group still reads the old cluster)
 #
 # Exit 1 if the sign to stop the old cluster comes too early or never, a message is missing, or one is delivered that was not committed.
 set -euo pipefail
 
-version=5.5.0 port=21800 dir= raftmq=${TEST_BINARY:-} lib= from=masters
+version=5.5.0 port=21800 dir= raftmq=${TEST_BINARY:-} lib= from=masters order=consumers
 for argument in "$@"; do
   case $argument in
-  version=* | port=* | dir=* | raftmq=* | lib=* | from=masters | from=dledger) printf -v "${argument%%=*}" %s "${argument#*=}" ;;
-  *) sed -n '2,11s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
+  version=* | port=* | dir=* | raftmq=* | lib=* | from=masters | from=dledger | order=consumers | order=producers) printf -v "${argument%%=*}" %s "${argument#*=}" ;;
+  *) sed -n '2,12s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
   esac
 done
 here=$(cd "$(dirname "$0")" && pwd)
@@ -236,6 +237,25 @@ holds '^"left":200,'
 start_mirror
 signs orders 120
 orders=120
+
+if [ "$order" = producers ]; then
+  step "One producer has moved and another has not, while billing reads the old cluster"
+  client start "$old" billing "$dir/journal/billing.old" orders payments
+  for round in 1 2 3 4 5; do
+    client send "$new" orders moved$round 20 && expect billing moved$round 20
+    client send "$old" orders stayed$round 20 && bodies stayed$round 20 >>"$dir/journal/billing.allowed"
+  done
+  grep unread "$dir/journal/billing.expected" >>"$dir/journal/billing.allowed"
+  sed -i /unread/d "$dir/journal/billing.expected"
+  await billing has_all "$dir/journal/billing.allowed" "$dir/journal/billing.old"
+  await "the offsets of billing" caught_up billing
+  client stop billing
+  client send "$old" orders last 20 && expect billing last 20
+  signs orders 240
+  sleep 3 # as the guide says, for the last offsets
+  for name in mirror broker-a broker-b namesrv; do kill_process $name; done
+  consume_all
+fi
 
 step "20 messages with a delay level"
 client send "$old" orders delayed 20 DELAY=3 && expect billing delayed 20

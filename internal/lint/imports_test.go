@@ -114,7 +114,7 @@ var homes = []struct {
 		"internal/resolve", "internal/hostport", "internal/keyring"}}, // the last two open no connection
 	{"google.golang.org/grpc", []string{"proxy", "bench", "test/grpcapp", "test/simcluster/simproxy"}},
 	{"github.com/apache/rocketmq-clients", []string{"proxy", "bench", "test/grpcapp", "test/simcluster/simproxy"}}, // it registers its file names, so no second copy may be linked
-	{"os/exec", []string{"cmd", "test/mutants", "test/cluster", "test/stages", "test/s3", "test/performance", "test/manual"}},
+	{"os/exec", []string{"cmd", "test/mutants", "test/cluster", "test/stages", "test/harness", "test/s3", "test/performance", "test/manual"}},
 	{"unsafe", nil},
 }
 

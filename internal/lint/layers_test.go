@@ -37,7 +37,7 @@ func TestImportsFollowTheArchitecture(t *testing.T) {
 		return row
 	}
 	for _, s := range sources(t) {
-		if s.test || within(s.pkg, "test") {
+		if s.test || within(s.pkg, "test") || s.pkg == "cmd/internal/commandtest" { // only tests import it
 			continue
 		}
 		if rowOf(s.pkg) == 0 {

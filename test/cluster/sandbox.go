@@ -15,6 +15,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 const (
@@ -22,9 +24,7 @@ const (
 	insideVariable = "RAFTMQ_CLUSTER_INSIDE"
 	// requireVariable, if it is not empty, makes a missing capability fail a test instead of skipping it.
 	requireVariable = "REQUIRE"
-	// binaryVariable names a raftmq binary to test instead of one that is built from the tree.
-	binaryVariable = "TEST_BINARY"
-	runPrefix      = "raftmq-cluster-"
+	runPrefix       = "raftmq-cluster-"
 )
 
 // Main runs the tests of a package in a mount and a network namespace of their own and returns the exit code. Where the kernel
@@ -173,15 +173,4 @@ func missing(t testing.TB, name string) error {
 var base = []string{"namespaces", "tun", "ip", "loop", "ext4", "thaw"}
 
 // built is the raftmq binary under test, built once.
-var built = sync.OnceValues(func() (string, error) {
-	if path := os.Getenv(binaryVariable); path != "" {
-		return path, nil
-	}
-	path := filepath.Join(os.Getenv(insideVariable), "raftmq")
-	build := exec.Command("go", "build", "-trimpath", "-o", path, "github.com/raftmq/raftmq/cmd/raftmq")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("%w: %s", err, out)
-	}
-	return path, nil
-})
+var built = sync.OnceValues(func() (string, error) { return harness.Build(os.Getenv(insideVariable)) })

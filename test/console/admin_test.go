@@ -102,11 +102,11 @@ func TestUsersAreMadeAndChecked(t *testing.T) {
 // holding returns a file of the cluster that has a text, "" if none has.
 func (g *group) holding(t *testing.T, text string) (found string) {
 	t.Helper()
-	err := fs.WalkDir(os.DirFS(g.dir), ".", func(name string, d fs.DirEntry, err error) error {
+	err := fs.WalkDir(os.DirFS(g.Dir), ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || !d.Type().IsRegular() {
 			return nil // files come and go
 		}
-		if held, err := os.ReadFile(g.dir + "/" + name); err == nil && bytes.Contains(held, []byte(text)) {
+		if held, err := os.ReadFile(g.Dir + "/" + name); err == nil && bytes.Contains(held, []byte(text)) {
 			found = name
 		}
 		return nil
@@ -124,7 +124,7 @@ func TestConfigurationAndNameServers(t *testing.T) {
 	leader, followers := cluster.nodes(t)
 	p := open(t, followers[0].Admin, "en")
 	p.visit("/nameservers")
-	p.reads(cluster.namesrv, "All NameServers return the same routes.", "RaftNode00", "2 followers")
+	p.reads(cluster.Namesrv, "All NameServers return the same routes.", "RaftNode00", "2 followers")
 	p.fill("Topic", "orders")
 	p.press("Show routes")
 	p.reads("4 queues")
@@ -143,10 +143,10 @@ func TestConfigurationAndNameServers(t *testing.T) {
 	p.visit("/changes")
 	p.reads("changed settings: fileReservedTime=48", "reloaded the configuration (node="+followers[0].ID+")")
 
-	cluster.must(t, "dev", "kill", leader.ID, "--dir", cluster.dir)
+	cluster.Kill(leader.ID)
 	p.visit("/configuration")
 	p.reads(strings.TrimPrefix(leader.Admin, "http://"), "connection refused")
-	cluster.must(t, "dev", "start", leader.ID, "--dir", cluster.dir)
+	cluster.Start(leader.ID)
 }
 
 func TestAdministrationInChinese(t *testing.T) {

@@ -20,6 +20,8 @@ import (
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/cdproto/target"
 	"github.com/chromedp/chromedp"
+
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // page is an open page of a browser.
@@ -38,7 +40,7 @@ var closeBrowser = func() {}
 
 // browser returns the one Chromium of all tests, and starts it on the first call.
 var browser = sync.OnceValues(func() (context.Context, error) {
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.DisableGPU, chromedp.WSURLReadTimeout(patience),
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.DisableGPU, chromedp.WSURLReadTimeout(harness.Patience),
 		chromedp.Flag("disable-component-update", true), chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
 		chromedp.UserDataDir(filepath.Join(work, "chromium")), chromedp.Env("TMPDIR="+work))
 	if _, err := os.Stat(headlessShell); err == nil {
@@ -47,7 +49,7 @@ var browser = sync.OnceValues(func() (context.Context, error) {
 	allocated, cancel := chromedp.NewExecAllocator(context.Background(), options...)
 	closeBrowser = cancel
 	// it ends with the allocator
-	ctx, _ := chromedp.NewContext(allocated, chromedp.WithBrowserOption(chromedp.WithDialTimeout(patience)), chromedp.WithErrorf(logError))
+	ctx, _ := chromedp.NewContext(allocated, chromedp.WithBrowserOption(chromedp.WithDialTimeout(harness.Patience)), chromedp.WithErrorf(logError))
 	return ctx, chromedp.Run(ctx)
 })
 
@@ -63,7 +65,7 @@ func needBrowser(t *testing.T) context.Context {
 	t.Helper()
 	ctx, err := browser()
 	if errors.Is(err, exec.ErrNotFound) {
-		missing(t, fmt.Errorf("there is no Chromium: %w", err))
+		harness.Missing(t, fmt.Errorf("there is no Chromium: %w", err))
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -121,7 +123,7 @@ func open(t *testing.T, admin, language string) *page {
 // yet.
 func (p *page) do(action chromedp.Action) {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.ctx, patience)
+	ctx, cancel := context.WithTimeout(p.ctx, harness.Patience)
 	defer cancel()
 	err := chromedp.Run(ctx, action)
 	for replaced(err) {
@@ -140,7 +142,7 @@ func replaced(err error) bool {
 
 func (p *page) text() (shown string) {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.ctx, patience)
+	ctx, cancel := context.WithTimeout(p.ctx, harness.Patience)
 	defer cancel()
 	if err := chromedp.Run(ctx, chromedp.Evaluate("document.body?.innerText ?? ''", &shown)); err != nil {
 		p.t.Fatalf("reading the page: %v", err)
@@ -153,7 +155,7 @@ func (p *page) visit(path string) { p.t.Helper(); p.do(chromedp.Navigate("http:/
 // reads waits until all of some texts are on the screen.
 func (p *page) reads(texts ...string) {
 	p.t.Helper()
-	eventually(p.t, func() error { return p.shows(texts...) })
+	harness.MustRetry(p.t, func() error { return p.shows(texts...) })
 }
 
 // shows returns an error unless all of some texts are on the screen now.
@@ -243,7 +245,7 @@ func (p *page) clickOn(path string) {
 
 // obstacle says why aim has last failed.
 func (p *page) obstacle() (why string) {
-	ctx, cancel := context.WithTimeout(p.ctx, patience)
+	ctx, cancel := context.WithTimeout(p.ctx, harness.Patience)
 	defer cancel()
 	if err := chromedp.Run(ctx, chromedp.Evaluate("String(window.obstacle)", &why)); err != nil {
 		return err.Error()

@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // changing are all requests of the API that change something, in an order in which each of them can, with what the
@@ -124,7 +126,7 @@ func change(t *testing.T, admin, method, path, body string) (status int, answer 
 // remembers waits until the changes that a node shows have a text.
 func remembers(t *testing.T, admin, text string) {
 	t.Helper()
-	eventually(t, func() error {
+	harness.MustRetry(t, func() error {
 		var events []struct{ Text string }
 		read(t, admin, "/v1/groups/RaftNode00/events?kind="+url.QueryEscape("changes"), &events)
 		for _, e := range events {

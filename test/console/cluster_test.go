@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net/http"
 	"testing"
+
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // With three broker groups on three nodes, figures, lists, findings and actions cover all of them, until the user
@@ -11,10 +13,10 @@ import (
 func TestPagesCoverAllBrokerGroups(t *testing.T) {
 	t.Parallel()
 	cluster := startNodes(t, 3)
-	admin := cluster.all(t)[0].Admin
+	admin := cluster.Nodes()[0].Admin
 	change := func(method, path, body string) {
 		t.Helper()
-		eventually(t, func() error { return call(admin, method, "/v1/groups/"+path, body) })
+		harness.MustRetry(t, func() error { return call(admin, method, "/v1/groups/"+path, body) })
 	}
 	for n := range 3 {
 		group := fmt.Sprint("RaftNode0", n)
@@ -65,6 +67,6 @@ func TestPagesCoverAllBrokerGroups(t *testing.T) {
 	p.holds(`["All", "RaftNode00", "RaftNode01", "RaftNode02"].every(name => [...document.querySelectorAll("td")].some(cell => cell.innerText === name))`)
 	p.visit("/nodes/n1")
 	p.holds(`document.querySelectorAll("tbody tr").length === 3`)
-	cluster.must(t, "dev", "kill", "n1", "--dir", cluster.dir)
+	cluster.Kill("n1")
 	p.showsFinding("node_down", "n1 is down. One more failure stops writes to RaftNode00, RaftNode01, RaftNode02.")
 }

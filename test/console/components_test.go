@@ -8,6 +8,8 @@ import (
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
+
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // firstRowIs waits until the first cell of the page's table has a text.
@@ -67,7 +69,7 @@ func TestCharts(t *testing.T) {
 	p.reads("Throughput", "In 7 msg/s", "Times in UTC+8")
 	p.holds(`document.querySelector(".u-over") !== null`)
 	hover := func(share float64, texts ...string) {
-		eventually(t, func() error { // a chart that is laid out again loses its cursor
+		harness.MustRetry(t, func() error { // a chart that is laid out again loses its cursor
 			var box struct{ X, Y, Width, Height float64 }
 			p.do(evaluate(`document.querySelector(".u-over").getBoundingClientRect().toJSON()`, &box))
 			x, y := box.X+box.Width*share, box.Y+box.Height/2

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // screenshot saves the page if SCREENSHOTS names a directory.
@@ -26,12 +27,12 @@ func (p *page) screenshot(name string) {
 // failDelivery sends the message with a key back, as a consumer of billing does, once it is in a topic of RaftNode00.
 func failDelivery(t *testing.T, admin, topic, key string) (id string) {
 	t.Helper()
-	c, err := client.New(client.Options{Timeout: patience})
+	c, err := client.New(client.Options{Timeout: harness.Patience})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	eventually(t, func() error {
+	harness.MustRetry(t, func() error {
 		if err := call(admin, http.MethodGet, "/v1/groups/RaftNode00/topics/"+topic, ""); err != nil {
 			return err
 		}
@@ -52,7 +53,7 @@ func failDelivery(t *testing.T, admin, topic, key string) (id string) {
 func TestDailyWorkCoversAllBrokerGroups(t *testing.T) {
 	t.Parallel()
 	cluster := startNodes(t, 3)
-	admin := cluster.all(t)[0].Admin
+	admin := cluster.Nodes()[0].Admin
 	cluster.must(t, "topic", "create", "orders", "--queues", "2")
 	for _, group := range []string{"billing", "shipping"} {
 		cluster.must(t, "group", "create", group)

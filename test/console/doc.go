@@ -13,11 +13,5 @@
 // test (inprocess_test.go). The tests run in parallel.
 //
 // It is a module of its own, so that the driver of the browser stays out of the project's. It needs Chromium, and npm
-// for one test.
-//
-// # Environment
-//
-//	TEST_BINARY  the program under test; default: it is built
-//	PORT_BASE    the first of 500 loopback ports; default 28000
-//	REQUIRE      if not empty, a missing Chromium or npm fails the tests instead of skipping them
+// for one test. Package test/harness lists its environment variables.
 package console

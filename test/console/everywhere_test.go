@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strconv"
 	"testing"
+
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // submitUntil submits a dialog until an expression is true. It submits again only after an error that says that a
@@ -12,7 +14,7 @@ import (
 func (p *page) submitUntil(verb, done string) {
 	p.t.Helper()
 	const notYet = `/deadline exceeded|no member of broker group RaftNode01 here|RaftNode01 has no serving leader/`
-	eventually(p.t, func() error {
+	harness.MustRetry(p.t, func() error {
 		p.press(verb)
 		p.rests() // the previous error is gone
 		p.holds(done + " || " + notYet + `.test(document.querySelector("dialog .notice.critical")?.innerText)`)
@@ -30,12 +32,8 @@ func TestUsersAreTheSameInAllBrokerGroups(t *testing.T) {
 	t.Parallel()
 	needBrowser(t)
 	two := newGroup(t)
-	must := func(args ...string) {
-		t.Helper()
-		two.must(t, append(args, "--dir", two.dir)...)
-	}
-	must("dev", "up", "--groups", "2", "--nodes", "1", "--port-base", strconv.Itoa(portBase()+twoGroupsOffset))
-	first := two.all(t)[0]
+	two.Up("--groups", "2", "--nodes", "1", "--port-base", strconv.Itoa(harness.FreeBase(t)))
+	first := two.Nodes()[0]
 	p := open(t, first.Admin, "en")
 	p.visit("/users")
 	p.reads("There are no users", "Changes apply to all broker groups: RaftNode00, RaftNode01.")
@@ -45,17 +43,17 @@ func TestUsersAreTheSameInAllBrokerGroups(t *testing.T) {
 		p.fill("Name", "shop")
 		p.fill("Password", "canary")
 	}
-	must("dev", "kill", "n1")
+	two.Kill("n1")
 	fillUser()
 	p.submitUntil("Create user", showing("the change was applied in 1 of 2 broker groups, but not in RaftNode01; repeat it for the rest"))
-	must("dev", "start", "n1")
+	two.Start("n1")
 	p.closeDialog()
-	two.must(t, "user", "update", "shop", "--disable=false", "--dir", two.dir) // RaftNode01 answers once it has the user from the catalog
+	two.must(t, "user", "update", "shop", "--disable=false", "--dir", two.Dir) // RaftNode01 answers once it has the user from the catalog
 	var groups []struct {
 		Group, Error string
 		Users        []struct{ Name string }
 	}
-	eventually(t, func() error { // the console's cached view of the nodes may be from before the start of n1
+	harness.MustRetry(t, func() error { // the console's cached view of the nodes may be from before the start of n1
 		groups = nil
 		read(t, first.Admin, "/v1/users", &groups)
 		for _, g := range groups {
@@ -89,12 +87,12 @@ func TestUsersAreTheSameInAllBrokerGroups(t *testing.T) {
 	p.reads("8 queues")
 
 	// The dialog that deletes it stays until the broker group that was down has deleted it too.
-	must("dev", "kill", "n1")
+	two.Kill("n1")
 	p.press("Delete topic")
 	p.fill("Type the name to confirm", "shared")
 	p.submitUntil("Delete topic", showing("Applied in 1 of 2 broker groups"))
 	p.reads("this topic does not exist", "Applied in 1 of 2 broker groups")
-	must("dev", "start", "n1")
+	two.Start("n1")
 	p.submitUntil("Delete topic", dialogClosed)
 	p.visit("/topics?group=RaftNode01")
 	p.reads("Send your first message")

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/internal/vfs"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 func TestFindingsAboutMissingNodes(t *testing.T) {
@@ -36,7 +37,7 @@ func TestFindingsAboutMissingNodes(t *testing.T) {
 	p.press("Nodes")
 	p.press("Rejoin")
 	p.confirm("Rejoin")
-	eventually(t, func() error {
+	harness.MustRetry(t, func() error {
 		st := lost.broker.Status().Raft
 		for _, m := range st.Members {
 			if m.ID == st.Self && m.Voter && len(st.Members) == len(nodes) {
@@ -57,7 +58,7 @@ func TestFindingsAboutMembership(t *testing.T) {
 	c.start(n)
 	c.fillSegments(leader)
 	committed := leader.broker.Status().Raft.CommitIndex
-	eventually(t, func() error {
+	harness.MustRetry(t, func() error {
 		for _, m := range leader.broker.Status().Raft.Members {
 			if m.MatchIndex < committed {
 				return fmt.Errorf("%s lacks index %d", m.ID, committed)
@@ -110,11 +111,11 @@ func TestFindingsAboutBrokenDisks(t *testing.T) {
 
 	// The only member of a broker group keeps running with a damaged log. A read finds the damage.
 	names, err := damaged.fs.List("/data/commitlog")
-	c.check(err)
+	harness.Must(c.t, err)
 	names = slices.DeleteFunc(names, func(name string) bool { return strings.Trim(name, "0123456789") != "" }) // only segments
 	slices.Sort(names)
-	c.check(damaged.fs.FlipBit(path.Join("/data/commitlog", names[1]), 8*segmentBytes/4))
-	eventually(t, func() error {
+	harness.Must(c.t, damaged.fs.FlipBit(path.Join("/data/commitlog", names[1]), 8*segmentBytes/4))
+	harness.MustRetry(t, func() error {
 		_ = call(damaged.admin, http.MethodGet, "/v1/groups/h/topics/orders/messages", "") // fails once the message is read from the disk
 		return p.hasFinding("log_damaged", "The log of n1 is corrupt", "raftmq raft rejoin n1")
 	})

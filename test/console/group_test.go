@@ -1,19 +1,22 @@
 package console
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
-	"syscall"
 	"testing"
+	"time"
+
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // group is a cluster that "raftmq dev" runs for one test.
-type group struct{ binary, dir, namesrv string }
+type group struct {
+	*harness.Cluster
+	program string
+}
 
 // Texts that a page, a shell or a spreadsheet could take for something else.
 const (
@@ -24,110 +27,21 @@ const (
 	bold    = `<b>bold</b>`
 )
 
-const nameServerBlock = `
-namesrv {
-  listen = %[1]q
-  addrs  = [%[1]q]
-}
-`
-
-// brokerBlock takes the number of a broker group and its peer blocks. The Raft timeouts are long so that a busy machine
-// causes no election. Followers notice a killed leader by its closed connections, without a timeout.
-const brokerBlock = `
-broker "RaftNode0%[1]d" {
-  raft {
-    heartbeat_timeout = "20s"
-    election_timeout  = "20s"
-    lease_timeout     = "20s"
-    secret            = "the-secret-of-a-test-cluster-on-loopback"
-  }
-  store {
-    commitlog_file_size = "16MiB"
-    disk_free_min       = "64MiB"
-    disk_reserve        = "16MiB"
-  }
-  topic { auto_create = true }
-  limits { forward_budget = "30s" }
-%[2]s}
-`
-
-const peerBlock = `  peer "n%d" {
-    raft   = "127.0.0.1:%d"
-    client = "127.0.0.1:%d"
-    admin  = "127.0.0.1:%d"
-    grpc   = "127.0.0.1:%d"
-  }
-`
-
-// dataDir returns a directory for a cluster, in memory if possible. A member stops its Raft traffic while one fsync
-// takes over a second, whatever its timeouts are, and a disk that other tests share can be that slow. Such a member
-// misses the death of its leader, so the next election has another cause than the test expects.
-func dataDir(t *testing.T) string {
-	t.Helper()
-	const memory, bytesNeeded = "/dev/shm", 4 << 30
-	var stat syscall.Statfs_t
-	if syscall.Statfs(memory, &stat) != nil || uint64(stat.Bavail)*uint64(stat.Bsize) < bytesNeeded {
-		return t.TempDir()
-	}
-	dir, err := os.MkdirTemp(memory, "raftmq-console-")
-	if err != nil {
-		return t.TempDir()
-	}
-	t.Cleanup(func() {
-		if err := os.RemoveAll(dir); err != nil {
-			t.Error(err)
-		}
-	})
-	return dir
-}
-
-// newGroup returns a cluster that is not started yet, and removes it when the test ends.
+// newGroup returns a cluster that is not started yet.
 func newGroup(t *testing.T) *group {
 	t.Helper()
-	binary, err := program()
-	if err != nil {
-		t.Fatal(err)
-	}
-	g := &group{binary: binary, dir: filepath.Join(dataDir(t), "dev")}
-	t.Cleanup(func() {
-		if t.Failed() {
-			g.showLogs(t)
-		}
-		// A leader that is stopped together with its followers may wait for an election timeout to hand over.
-		for _, id := range []string{"n0", "n1", "n2"} {
-			g.raftmq("dev", "kill", id, "--dir", g.dir) // fails if the node does not run
-		}
-		if out, err := g.raftmq("dev", "down", "--wipe", "--dir", g.dir); err != nil {
-			t.Errorf("raftmq dev down: %v: %s", err, out)
-		}
-	})
-	return g
+	return &group{harness.NewCluster(t, filepath.Join(harness.DataDir(t), "dev"), ""), harness.Program(t)}
 }
 
 // startNodes starts three nodes, each with a member of every broker group.
 func startNodes(t *testing.T, brokerGroups int) *group {
 	t.Helper()
 	needBrowser(t)
-	bases := make([]int, brokerGroups)
-	for n := range bases {
-		bases[n] = reservePorts(t)
-	}
+	file, namesrv := harness.ClusterFile{Groups: brokerGroups, RaftTimeout: 20 * time.Second,
+		Broker: "topic { auto_create = true }\nlimits { forward_budget = \"30s\" }"}.Write(t, harness.DataDir(t))
 	g := newGroup(t)
-	g.namesrv = fmt.Sprintf("127.0.0.1:%d", bases[0])
-	text := fmt.Appendf(nil, nameServerBlock, g.namesrv)
-	for n, base := range bases {
-		var peers strings.Builder
-		for i := range 3 {
-			vip := base + 1 + 5*i // a broker also listens two ports below its client port
-			fmt.Fprintf(&peers, peerBlock, i, vip+1, vip+2, vip+3-base+bases[0], vip+4)
-		}
-		text = fmt.Appendf(text, brokerBlock, n, &peers)
-	}
-	file := filepath.Join(filepath.Dir(g.dir), "cluster.hcl")
-	if err := os.WriteFile(file, text, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	g.must(t, "dev", "up", "-c", file, "--dir", g.dir)
+	g.Namesrv = namesrv
+	g.Up("-c", file)
 	return g
 }
 
@@ -143,25 +57,16 @@ func startGroup(t *testing.T) *group {
 	return g
 }
 
-func (g *group) showLogs(t *testing.T) {
-	files, _ := filepath.Glob(filepath.Join(g.dir, "log", "*.log"))
-	for _, file := range files {
-		if text, err := os.ReadFile(file); err == nil {
-			t.Logf("end of %s:\n%s", file, text[max(0, len(text)-2000):])
-		}
-	}
-}
-
 // impatient are the commands whose default timeout is too short for a busy machine.
-var impatient = []string{"dev up", "dev start", "topic create", "topic produce", "topic consume", "group describe",
+var impatient = []string{"topic create", "topic produce", "topic consume", "group describe",
 	"group create", "group pause", "user create", "user delete", "acl allow", "bench produce", "bench e2e"}
 
 func (g *group) command(args ...string) *exec.Cmd {
 	if len(args) >= 2 && slices.Contains(impatient, args[0]+" "+args[1]) && !slices.Contains(args, "--timeout") {
-		args = slices.Concat(args[:2], []string{"--timeout", patience.String()}, args[2:])
+		args = slices.Concat(args[:2], []string{"--timeout", harness.Patience.String()}, args[2:])
 	}
-	c := exec.Command(g.binary, args...)
-	c.Env = append(os.Environ(), "NAMESRV_ADDR="+g.namesrv)
+	c := exec.Command(g.program, args...)
+	c.Env = append(os.Environ(), "NAMESRV_ADDR="+g.Namesrv)
 	return c
 }
 
@@ -180,24 +85,13 @@ func (g *group) must(t *testing.T, args ...string) string {
 	return out
 }
 
-// node is one as dev status shows it.
-type node struct {
-	ID      string `json:"id"`
-	PID     int    `json:"pid"`
-	Alive   bool   `json:"alive"`
-	Role    string `json:"role"`
-	Admin   string `json:"admin"`
-	Commit  uint64 `json:"commit_index"`
-	Applied uint64 `json:"applied_index"`
-}
-
 // nodes returns the leader and the followers once all nodes have applied what was committed before the call.
 // A page that a follower serves then shows the effect of every earlier command.
-func (g *group) nodes(t *testing.T) (leader node, followers []node) {
+func (g *group) nodes(t *testing.T) (leader harness.Node, followers []harness.Node) {
 	t.Helper()
 	var committed uint64
-	eventually(t, func() error {
-		nodes := g.all(t)
+	harness.MustRetry(t, func() error {
+		nodes := g.Nodes()
 		leaders := withRole(nodes, "leader")
 		followers = withRole(nodes, "follower")
 		if len(leaders) != 1 || len(followers) != len(nodes)-1 {
@@ -206,7 +100,7 @@ func (g *group) nodes(t *testing.T) (leader node, followers []node) {
 		if leader = leaders[0]; committed == 0 {
 			committed = leader.Commit
 		}
-		if slices.ContainsFunc(nodes, func(n node) bool { return n.Applied < committed }) {
+		if slices.ContainsFunc(nodes, func(n harness.Node) bool { return n.Applied < committed }) {
 			return fmt.Errorf("not all nodes have applied index %d: %+v", committed, nodes)
 		}
 		return nil
@@ -214,31 +108,9 @@ func (g *group) nodes(t *testing.T) (leader node, followers []node) {
 	return leader, followers
 }
 
-// awaitLeader waits until a living node leads. A killed leader that is restarted before that could win the election
-// itself.
-func (g *group) awaitLeader(t *testing.T) {
-	t.Helper()
-	eventually(t, func() error {
-		if nodes := g.all(t); len(withRole(nodes, "leader")) == 0 {
-			return fmt.Errorf("no node leads: %+v", nodes)
-		}
-		return nil
-	})
-}
-
 // withRole are the living nodes with a role.
-func withRole(nodes []node, role string) []node {
-	return slices.DeleteFunc(slices.Clone(nodes), func(n node) bool { return !n.Alive || n.Role != role })
-}
-
-// all are the nodes in their order.
-func (g *group) all(t *testing.T) []node {
-	t.Helper()
-	var status struct{ Nodes []node }
-	if err := json.Unmarshal([]byte(g.must(t, "dev", "status", "-o", "json", "--dir", g.dir)), &status); err != nil {
-		t.Fatal(err)
-	}
-	return status.Nodes
+func withRole(nodes []harness.Node, role string) []harness.Node {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n harness.Node) bool { return !n.Alive || n.Role != role })
 }
 
 // load sends to the topic busy and consumes it until the test ends. It returns when every node has messages of it.
@@ -248,7 +120,7 @@ func (g *group) load(t *testing.T) {
 	g.background(t, "bench", "e2e", "--topic", "busy", "--rate", "20", "--duration", "30m", "--no-progress")
 	g.background(t, "topic", "consume", "busy", "--group", "shipping", "--timeout", "30m")
 	leader, _ := g.nodes(t)
-	eventually(t, func() error {
+	harness.MustRetry(t, func() error {
 		var topic struct{ Queues []struct{ Next int } }
 		read(t, leader.Admin, "/v1/groups/RaftNode00/topics/busy", &topic)
 		for _, q := range topic.Queues {
@@ -264,28 +136,14 @@ func (g *group) load(t *testing.T) {
 // background runs a command until stop is called or the test ends.
 func (g *group) background(t *testing.T, args ...string) (stop func()) {
 	t.Helper()
-	return start(t, g.command(args...))
-}
-
-// start runs a process until stop is called or the test ends.
-func start(t *testing.T, c *exec.Cmd) (stop func()) {
-	t.Helper()
-	if err := c.Start(); err != nil {
-		t.Fatal(err)
-	}
-	stop = func() { // both calls fail harmlessly the second time
-		c.Process.Kill()
-		c.Wait()
-	}
-	t.Cleanup(stop)
-	return stop
+	return harness.Start(t, g.command(args...)).Kill
 }
 
 // mqadmin repeats an idempotent mqadmin command until it succeeds, because those commands have no flag for their
 // timeout.
 func (g *group) mqadmin(t *testing.T, args ...string) {
 	t.Helper()
-	eventually(t, func() error {
+	harness.MustRetry(t, func() error {
 		if out, err := g.raftmq(append([]string{"mqadmin"}, args...)...); err != nil {
 			return fmt.Errorf("mqadmin %q: %w: %s", args, err, out)
 		}

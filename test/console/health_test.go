@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // calmOverview is the overview with thresholds that no test reaches, however long it runs: the backlog of billing is
@@ -34,7 +36,7 @@ func (p *page) finding(rule string) (text string) {
 // showsFinding waits until the page has a finding of a rule with all of some texts.
 func (p *page) showsFinding(rule string, texts ...string) {
 	p.t.Helper()
-	eventually(p.t, func() error { return p.hasFinding(rule, texts...) })
+	harness.MustRetry(p.t, func() error { return p.hasFinding(rule, texts...) })
 }
 
 // hasFinding returns an error unless the page has a finding of a rule with all of some texts now.
@@ -54,7 +56,7 @@ func (p *page) hasFinding(rule string, texts ...string) error {
 func TestFindingsAboutConsumersAndBackups(t *testing.T) {
 	t.Parallel()
 	cluster := startGroup(t)
-	cluster.must(t, "backup", "create", t.TempDir(), "--dir", cluster.dir)
+	cluster.must(t, "backup", "create", t.TempDir(), "--dir", cluster.Dir)
 	cluster.deadLetters(t, "billing", "lost")
 	for _, name := range []string{"retrying", "resting"} {
 		cluster.must(t, "group", "create", name)
@@ -94,14 +96,14 @@ func TestFindingsAboutTrends(t *testing.T) {
 	if _, err := consumer.StdoutPipe(); err != nil {
 		t.Fatal(err)
 	}
-	start(t, consumer)
+	harness.Start(t, consumer)
 	cluster.background(t, "bench", "produce", "--topic", "orders", "--rate", "100", "--size", "4KiB", "--duration", "30m", "--no-progress")
 	_, followers := cluster.nodes(t)
 	p := open(t, followers[0].Admin, "en")
 	p.visit("/?growth_window=15s&growth=1&disk_window=15s&disk_horizon=100000h")
 	p.showsFinding("lag_growing", "stuck is falling behind", "Add consumers")
-	shrink := shrinkFreeSpace(t, filepath.Dir(cluster.dir))
-	eventually(t, func() error {
+	shrink := shrinkFreeSpace(t, filepath.Dir(cluster.Dir))
+	harness.MustRetry(t, func() error {
 		shrink()
 		return p.hasFinding("disk_filling", "will be full in", "Free disk space")
 	})
@@ -177,7 +179,7 @@ func TestFindingsWithoutAMajority(t *testing.T) {
 	p.visit(calmOverview)
 	p.reads("Healthy")
 	for _, id := range []string{followers[1].ID, leader.ID} {
-		cluster.must(t, "dev", "kill", id, "--dir", cluster.dir)
+		cluster.Kill(id)
 	}
 	p.showsFinding("no_leader", "RaftNode00 has no leader")
 	p.showsFinding("node_down_no_quorum", leader.ID+" is down", followers[1].ID+" is down", "Writes have stopped.")

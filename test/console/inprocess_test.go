@@ -19,6 +19,7 @@ import (
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/namesrv"
 	"github.com/raftmq/raftmq/raftlog"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // faultyCluster runs real members, admin ports and NameServers inside the test, each member on an in-memory file
@@ -59,9 +60,9 @@ const (
 func newFaultyCluster(t *testing.T, groups ...string) *faultyCluster {
 	t.Helper()
 	needBrowser(t)
-	port := reservePorts(t) - 1
+	port := harness.FreeBase(t) - 1
 	address := func() string { port++; return fmt.Sprint("127.0.0.1:", port) }
-	c := &faultyCluster{t: t, nameServers: []string{address(), address()}, dir: dataDir(t)}
+	c := &faultyCluster{t: t, nameServers: []string{address(), address()}, dir: harness.DataDir(t)}
 	for i, group := range groups {
 		n := &faultyNode{name: fmt.Sprint("n", i), group: group, client: address(), raft: address(), admin: address()}
 		c.wipe(n)
@@ -82,14 +83,14 @@ func (c *faultyCluster) up() *faultyCluster {
 	c.t.Helper()
 	for _, address := range c.nameServers {
 		server, err := namesrv.New(namesrv.Options{Listener: c.listen(address), ReadyAfter: -1})
-		c.check(err)
+		harness.Must(c.t, err)
 		c.stopNames = append(c.stopNames, c.run(server.Run))
 	}
 	for _, n := range c.nodes {
 		c.start(n)
 	}
 	for _, n := range c.nodes {
-		eventually(c.t, func() error {
+		harness.MustRetry(c.t, func() error {
 			st := n.broker.Status()
 			if !st.Serving || len(st.Raft.Members) != len(n.peers) || slices.ContainsFunc(st.Raft.Members, func(m raftlog.Member) bool { return !m.Voter }) {
 				return fmt.Errorf("%s is not ready: %+v", n.name, st)
@@ -104,7 +105,7 @@ func (c *faultyCluster) up() *faultyCluster {
 func (c *faultyCluster) leaderFirst() []*faultyNode {
 	c.t.Helper()
 	all := slices.Clone(c.nodes)
-	eventually(c.t, func() error {
+	harness.MustRetry(c.t, func() error {
 		at := slices.IndexFunc(all, func(n *faultyNode) bool { st := n.broker.Status(); return st.Serving && st.Raft.State == "leader" })
 		if at < 0 {
 			return fmt.Errorf("none of %d nodes leads", len(all))
@@ -121,7 +122,7 @@ func (c *faultyCluster) start(n *faultyNode) {
 	var err error
 	n.broker, err = broker.New(broker.Options{
 		Name: n.group, Node: n.name, Advertise: n.client, Listener: c.listen(n.client), NameServers: c.nameServers,
-		ForwardBudget: patience, FS: n.fs, Dir: "/data", RealDir: n.realDir,
+		ForwardBudget: harness.Patience, FS: n.fs, Dir: "/data", RealDir: n.realDir,
 		Raft: raftlog.Options{
 			Listener: c.listen(n.raft), Peers: n.peers, HeartbeatTimeout: timeout, LeaderLeaseTimeout: timeout,
 			Dial: func(ctx context.Context, address string) (net.Conn, error) {
@@ -133,7 +134,7 @@ func (c *faultyCluster) start(n *faultyNode) {
 			SegmentBytes: segmentBytes, TailCacheBytes: 1, ReserveBytes: reserveBytes, ScrubRate: 2 * segmentBytes,
 		},
 	})
-	c.check(err)
+	harness.Must(c.t, err)
 	n.stopMember = c.run(n.broker.Run)
 	n.server = adminport.New(adminport.Options{
 		Listener: c.listen(n.admin), Brokers: []adminport.Member{n.broker},
@@ -180,7 +181,7 @@ func (c *faultyCluster) wipe(n *faultyNode) {
 	c.t.Helper()
 	var err error
 	n.realDir, err = os.MkdirTemp(c.dir, n.name)
-	c.check(err)
+	harness.Must(c.t, err)
 	n.fs = vfs.NewMem()
 	n.fs.SetCapacity(diskBytes)
 }
@@ -189,7 +190,7 @@ func (c *faultyCluster) wipe(n *faultyNode) {
 func (c *faultyCluster) copyDisk(n *faultyNode) (restore func()) {
 	c.t.Helper()
 	fs, dir := n.fs.KillClone(), filepath.Join(c.dir, "copy-of-"+n.name)
-	c.check(os.CopyFS(dir, os.DirFS(n.realDir)))
+	harness.Must(c.t, os.CopyFS(dir, os.DirFS(n.realDir)))
 	return func() { n.fs, n.realDir = fs, dir }
 }
 
@@ -197,14 +198,14 @@ func (c *faultyCluster) copyDisk(n *faultyNode) (restore func()) {
 func (c *faultyCluster) leaveFree(n *faultyNode, bytes int64) {
 	c.t.Helper()
 	total, free, err := n.fs.Usage("/data")
-	c.check(err)
+	harness.Must(c.t, err)
 	n.fs.SetCapacity(total - free + bytes)
 }
 
 // change repeats an idempotent request to the API of a node until it succeeds.
 func (c *faultyCluster) change(n *faultyNode, method, path, body string) {
 	c.t.Helper()
-	eventually(c.t, func() error { return call(n.admin, method, "/v1/groups/"+n.group+path, body) })
+	harness.MustRetry(c.t, func() error { return call(n.admin, method, "/v1/groups/"+n.group+path, body) })
 }
 
 func call(admin, method, path, body string) error {
@@ -251,16 +252,9 @@ func (c *faultyCluster) run(server func(context.Context) error) (stop func()) {
 func (c *faultyCluster) listen(address string) net.Listener {
 	c.t.Helper()
 	ln, err := net.Listen("tcp", address)
-	c.check(err)
+	harness.Must(c.t, err)
 	c.t.Cleanup(func() { ln.Close() })
 	return ln
-}
-
-func (c *faultyCluster) check(err error) {
-	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
 }
 
 // overview opens the overview that a node serves, and waits until it is healthy.

@@ -8,6 +8,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/remoting/message"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // A parent topic and its consumer group are created in the forms. Its lite topics are searched and paged, and the names
@@ -16,7 +17,7 @@ func TestLiteTopicsAreBrowsed(t *testing.T) {
 	t.Parallel()
 	c := newFaultyCluster(t, "g").up()
 	n := c.nodes[0]
-	eventually(t, func() error {
+	harness.MustRetry(t, func() error {
 		if level := n.broker.Status().Level; level < state.LevelTopicKinds {
 			return fmt.Errorf("feature level %d", level)
 		}
@@ -43,12 +44,12 @@ func TestLiteTopicsAreBrowsed(t *testing.T) {
 	p.reads("Wildcard: the clients share all lite topics", "reads the lite topics of chat")
 
 	const markup = "%LMQ%<img src=x onerror=alert(1)>"
-	wire, err := client.New(client.Options{NameServers: c.nameServers, Timeout: patience})
-	c.check(err)
+	wire, err := client.New(client.Options{NameServers: c.nameServers, Timeout: harness.Patience})
+	harness.Must(c.t, err)
 	defer wire.Close()
-	producer := wire.NewProducer(client.ProducerOptions{RetryFor: patience})
+	producer := wire.NewProducer(client.ProducerOptions{RetryFor: harness.Patience})
 	send := func(property, value string) {
-		eventually(t, func() error {
+		harness.MustRetry(t, func() error {
 			_, err := producer.Send(t.Context(), &client.Message{Topic: "chat", Body: []byte("x"), Properties: map[string]string{property: value}})
 			return err
 		})

@@ -13,6 +13,8 @@ import (
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/cdproto/target"
 	"github.com/chromedp/chromedp"
+
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // submitIsDisabled waits until the open dialog cannot be submitted.
@@ -108,7 +110,7 @@ func (p *page) allowDownloads() string {
 // downloaded waits until a file with some content exists, and returns the content.
 func downloaded(t *testing.T, file string) (text string) {
 	t.Helper()
-	eventually(t, func() error {
+	harness.MustRetry(t, func() error {
 		content, err := os.ReadFile(file)
 		if text = string(content); err == nil && text == "" {
 			return fmt.Errorf("%s is empty", file)

@@ -94,7 +94,7 @@ func TestCopiedCommandsWork(t *testing.T) {
 	p.rests() // the command is rendered after the last key
 	var command string
 	p.do(chromedp.Text(`dialog .command code`, &command, chromedp.ByQuery))
-	shell := exec.Command("bash", "-c", strings.Replace(command, "raftmq", cluster.binary, 1))
+	shell := exec.Command("bash", "-c", strings.Replace(command, "raftmq", cluster.program, 1))
 	shell.Env = append(cluster.command().Env, "LC_ALL=C.UTF-8")
 	if out, err := shell.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v: %s", command, err, out)

@@ -99,7 +99,7 @@ func TestTheLeaderDiesWhileThePageIsOpen(t *testing.T) {
 	p := open(t, followers[0].Admin, "en")
 	p.visit(calmOverview)
 	p.reads("Healthy")
-	cluster.must(t, "dev", "kill", leader.ID, "--dir", cluster.dir)
+	cluster.Kill(leader.ID)
 	p.showsFinding("node_down", leader.ID+" is down. One more failure stops writes", "Start "+leader.ID)
 	p.reads("Unreachable", "Leader")
 	if shown := p.text(); strings.Contains(shown, "connection refused") {
@@ -110,8 +110,8 @@ func TestTheLeaderDiesWhileThePageIsOpen(t *testing.T) {
 	chinese.showsFinding("node_down", leader.ID+" 已宕机")
 	chinese.visit("/topics/none")
 	chinese.reads("没有这个名称的主题")
-	cluster.awaitLeader(t)
-	cluster.must(t, "dev", "start", leader.ID, "--dir", cluster.dir)
+	cluster.Leader() // restarted before that, the killed leader could win the election
+	cluster.Start(leader.ID)
 	p.reads("Healthy")
 	p.press("Events")
 	p.reads("took over from " + leader.ID + ", which crashed; no leader for")

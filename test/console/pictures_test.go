@@ -12,6 +12,8 @@ import (
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
+
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // TestPictures makes the pictures of the README, which takes six minutes: PICTURES=$PWD/docs/pictures go test -C
@@ -35,9 +37,9 @@ func TestPictures(t *testing.T) {
 	consume("shipments", "labels")
 	stop := consume("payments", "fraud-check")
 	for n := range 3 {
-		cluster.must(t, "backup", "create", t.TempDir(), "--group", fmt.Sprint("RaftNode0", n), "--dir", cluster.dir)
+		cluster.must(t, "backup", "create", t.TempDir(), "--group", fmt.Sprint("RaftNode0", n), "--dir", cluster.Dir)
 	}
-	nodes := cluster.all(t)
+	nodes := cluster.Nodes()
 	leader, admin := withRole(nodes, "leader")[0], nodes[0].Admin
 	if leader.Admin == admin {
 		admin = nodes[1].Admin
@@ -49,8 +51,8 @@ func TestPictures(t *testing.T) {
 	samples(t, admin, 30)
 	consume("payments", "fraud-check")
 	samples(t, admin, 42)
-	cluster.must(t, "dev", "kill", leader.ID, "--dir", cluster.dir)
-	cluster.must(t, "dev", "start", leader.ID, "--dir", cluster.dir)
+	cluster.Kill(leader.ID)
+	cluster.Start(leader.ID)
 	samples(t, admin, 54)
 	samples(t, admin, 66)
 
@@ -100,7 +102,7 @@ func (g *group) traffic(t *testing.T, topic string, mean float64) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	start(t, producer)
+	harness.Start(t, producer)
 	go func() {
 		tick := time.NewTicker(time.Second / 10)
 		defer tick.Stop()
@@ -119,7 +121,7 @@ func (g *group) traffic(t *testing.T, topic string, mean float64) {
 // samples waits until a node's history has n samples.
 func samples(t *testing.T, admin string, n int) {
 	t.Helper()
-	eventually(t, func() error {
+	harness.MustRetry(t, func() error {
 		var history struct{ Values map[string][]*float64 }
 		read(t, admin, "/v1/groups/RaftNode00/series", &history)
 		count := 0

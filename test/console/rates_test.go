@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // rate is what the page of all topics shows of one.
@@ -24,7 +26,7 @@ func TestRatesEndWithTheTraffic(t *testing.T) {
 	p.reads("orders")
 	until := func(what string, done func(rate string) bool) {
 		t.Helper()
-		eventually(t, func() error {
+		harness.MustRetry(t, func() error {
 			if rate := p.rate("orders"); !done(rate) {
 				return fmt.Errorf("%s: the rate is %q", what, rate)
 			}

@@ -18,7 +18,7 @@ func TestAWholeTopicIsSearched(t *testing.T) {
 	cluster.must(t, "topic", "create", "sales")
 	cluster.must(t, "topic", "produce", "sales", "-m", "<b>Order 1017</b>", "--property", "region=eu")
 	cluster.must(t, "bench", "produce", "--topic", "sales", "--messages", fmt.Sprint(max(*haystack, 9000)), "--concurrency", "512", "--warmup", "0s")
-	p := open(t, cluster.all(t)[0].Admin, "en")
+	p := open(t, cluster.Nodes()[0].Admin, "en")
 	search := func(label, text string) {
 		p.visit("/topics/sales")
 		p.fill(label, text)
@@ -82,7 +82,7 @@ func liveTraffic(duration string) []string {
 
 // memory returns the anonymous memory of the node of each member.
 func (g *group) memory(t *testing.T) (all []string) {
-	for _, n := range g.all(t) {
+	for _, n := range g.Nodes() {
 		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.PID)) // only Linux has it
 		all = append(all, regexp.MustCompile(`RssAnon:.*`).FindString(string(status)))
 	}

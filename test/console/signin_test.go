@@ -25,7 +25,7 @@ func TestSignIn(t *testing.T) {
 	cluster.must(t, "user", "create", "root", "--super", "--password-file", file)
 	cluster.must(t, "user", "create", "shop", "--password-file", file)
 	cluster.must(t, "acl", "allow", "shop", "sub", "Topic:orders*")
-	asRoot("acl", "on", "--yes", "--dir", cluster.dir)
+	asRoot("acl", "on", "--yes", "--dir", cluster.Dir)
 	leader, _ := cluster.nodes(t)
 
 	p := open(t, leader.Admin, "en")
@@ -43,7 +43,7 @@ func TestSignIn(t *testing.T) {
 	signIn("Admin token", "wrong")
 	p.reads("the token is not the one of admin token_file")
 
-	token, err := os.ReadFile(filepath.Join(cluster.dir, "admin.token"))
+	token, err := os.ReadFile(filepath.Join(cluster.Dir, "admin.token"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // The types are those of the API's description, the sources pass the type checker and the linter, and the committed
@@ -16,7 +18,7 @@ import (
 func TestBundleMatchesSources(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("npm"); err != nil {
-		missing(t, err)
+		harness.Missing(t, err)
 	}
 	sources, copied := filepath.Join("..", "..", "console", "web"), filepath.Join(t.TempDir(), "web")
 	if err := os.Mkdir(copied, 0o755); err != nil {

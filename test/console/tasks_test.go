@@ -80,11 +80,11 @@ func TestTasks(t *testing.T) {
 	cluster.must(t, "topic", "produce", "%DLQ%carriers", "-m", "lost parcel", "--key", "P-0", "--property", "RETRY_TOPIC=parcels")
 	cluster.must(t, "user", "create", "auditor", "--password-file", secret)
 	cluster.must(t, "acl", "allow", "auditor", "sub", "Topic:parcels")
-	cluster.must(t, "backup", "create", t.TempDir(), "--dir", cluster.dir)
+	cluster.must(t, "backup", "create", t.TempDir(), "--dir", cluster.Dir)
 	leader, followers := cluster.nodes(t)
-	cluster.must(t, "dev", "kill", leader.ID, "--dir", cluster.dir)
-	cluster.awaitLeader(t)
-	cluster.must(t, "dev", "start", leader.ID, "--dir", cluster.dir)
+	cluster.Kill(leader.ID)
+	cluster.Leader() // restarted before that, the killed leader could win the election
+	cluster.Start(leader.ID)
 	cluster.nodes(t)
 	serving := followers[0] // of the pages
 	p := open(t, serving.Admin, "en")
@@ -140,11 +140,11 @@ func TestTasks(t *testing.T) {
 			if lost.ID == serving.ID {
 				lost = followers[0]
 			}
-			cluster.must(t, "dev", "kill", lost.ID, "--dir", cluster.dir)
-			if err := os.RemoveAll(filepath.Join(cluster.dir, lost.ID)); err != nil {
+			cluster.Kill(lost.ID)
+			if err := os.RemoveAll(filepath.Join(cluster.Dir, lost.ID)); err != nil {
 				t.Fatal(err)
 			}
-			cluster.must(t, "dev", "start", lost.ID, "--dir", cluster.dir)
+			cluster.Start(lost.ID)
 			w.click("Nodes") // to watch: the cluster replaces the member by itself
 			w.timed(func() {
 				w.holds(`document.querySelectorAll(".role").length >= 3 && [...document.querySelectorAll(".role")].every(r => /Leader|Follower/.test(r.textContent))`)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/remoting/protocol"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 var manyInstances = flag.Int("instances", 0, "number of Go push consumers whose cost TestBroadcasting measures")
@@ -31,14 +32,14 @@ func (a *audience) join(clients *driver, do string) {
 	r := newRow(&row{do: do, cluster: a.cluster, clients: clients, serial: len(a.instances)}, news)
 	a.byName.Store(fmt.Sprint(news, "/", r.serial+1), r)
 	r.start("*", "all")
-	a.check(r.err)
+	harness.Must(a.t, r.err)
 	a.instances = append(a.instances, r)
 }
 
 // send owes a message in each queue to the instances that run.
 func (a *audience) send() {
 	bodies := a.sender.send(oldTag, "all")
-	a.check(a.sender.err)
+	harness.Must(a.t, a.sender.err)
 	for _, r := range a.instances {
 		if len(r.running) > 0 {
 			r.owed = append(r.owed, bodies...)
@@ -48,7 +49,7 @@ func (a *audience) send() {
 
 // settle waits until every instance has all that it is owed, and the brokers list the given number without lag.
 func (a *audience) settle(listed int) {
-	a.check(eventually(func() error {
+	harness.Must(a.t, eventually(func() error {
 		for _, r := range a.instances {
 			if missing := r.missing(r.owed); len(missing) > 0 {
 				return fmt.Errorf("instance %d lacks %v", r.serial, missing)
@@ -78,8 +79,8 @@ func TestBroadcasting(t *testing.T) {
 		r, _ := a.byName.Load(m.Group)
 		r.(*row).deliver(m)
 	}
-	a.check(a.insist("topic", "create", news))
-	a.check(a.insist("group", "create", news, "--message-model", "broadcasting"))
+	harness.Must(a.t, a.retry("topic", "create", news))
+	harness.Must(a.t, a.retry("group", "create", news, "--message-model", "broadcasting"))
 	a.sender = newRow(&row{producer: startDriver(t, deliver, "compat-java.sh", *javaVersion, a.nameServer(), "driver")}, news)
 	drivers := map[string]*driver{}
 	for _, language := range []string{"java", "go", "python"} {
@@ -96,7 +97,7 @@ func TestBroadcasting(t *testing.T) {
 	a.settle(len(a.instances))
 	for _, r := range a.instances {
 		r.stop(r.instance())
-		a.check(r.err)
+		harness.Must(a.t, r.err)
 		got := len(a.sender.sent) - len(r.missing(a.sender.sent))
 		t.Logf("instance %d (%s) got %d messages", r.serial, r.do, got)
 		if got != len(r.owed) {
@@ -147,7 +148,7 @@ func (a *audience) measure(clients *driver) {
 func (c *cluster) usage() (seconds float64, mebibytes int) {
 	for _, node := range c.brokers {
 		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", node.Process.Pid))
-		c.check(err)
+		harness.Must(c.t, err)
 		field := func(number int) int { // as proc(5) counts
 			n, _ := strconv.Atoi(strings.Fields(string(stat))[number-1])
 			return n

@@ -1,8 +1,6 @@
 package defaults
 
 import (
-	"bytes"
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"net"
@@ -10,41 +8,38 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 const (
 	nodes = 3
-	// patience outlasts two route polls of a stock client, and its commit after them.
-	patience = 2 * time.Minute
+	// portBase is free, because the test has a network of its own.
+	portBase = 29700
 
 	user, password = "shop", "5f0c1e7a9b3d4c68"
 )
 
 // cluster has three broker groups on three nodes, a NameServer, and a proxy for the gRPC clients.
 type cluster struct {
-	t            *testing.T
-	program, dir string
-	portBase     int
-	brokers      map[string]*exec.Cmd // by node
-	victim       string               // the node that aim has chosen
-	strike       func()               // set by aim; only its first call has an effect
+	t       *testing.T
+	dir     string
+	brokers map[string]*harness.Process // by node
+	victim  string                      // the node that aim has chosen
+	strike  func()                      // set by aim; only its first call has an effect
 }
 
 // startCluster changes only the ports and the data directory of the file that config init writes.
 func startCluster(t *testing.T) *cluster {
-	c := &cluster{t: t, program: os.Getenv("TEST_BINARY"), dir: t.TempDir(), brokers: map[string]*exec.Cmd{}}
-	var err error
-	c.portBase, err = strconv.Atoi(cmp.Or(os.Getenv("PORT_BASE"), "29700"))
-	c.check(err)
-	c.check(c.command("config", "init", "cluster.hcl", "--secure", "--hosts", "127.0.0.1,127.0.0.2,127.0.0.3").Run())
+	c := &cluster{t: t, dir: t.TempDir(), brokers: map[string]*harness.Process{}}
+	harness.Must(c.t, c.command("config", "init", "cluster.hcl", "--secure", "--hosts", "127.0.0.1,127.0.0.2,127.0.0.3").Run())
 	file := filepath.Join(c.dir, "cluster.hcl")
 	text, err := os.ReadFile(file)
-	c.check(err)
+	harness.Must(c.t, err)
 	replace := func(pattern, with string) {
 		found := regexp.MustCompile(pattern)
 		if !found.Match(text) {
@@ -59,59 +54,37 @@ func startCluster(t *testing.T) *cluster {
 			i, c.address(i, 0), c.address(i, 5), c.address(i, 30), c.address(i, 31))
 		replace(fmt.Sprintf(`\{ id = "n%d".*\}`, i), node)
 	}
-	c.check(os.WriteFile(file, text, 0o600))
-	c.check(os.WriteFile(filepath.Join(c.dir, "user.password"), []byte(password), 0o600))
+	harness.Must(c.t, os.WriteFile(file, text, 0o600))
+	harness.Must(c.t, os.WriteFile(filepath.Join(c.dir, "user.password"), []byte(password), 0o600))
 
-	c.serve("namesrv", "namesrv", "-c", "cluster.hcl")
+	harness.Start(c.t, c.command("namesrv", "-c", "cluster.hcl"))
 	for i := range nodes {
 		c.startNode(fmt.Sprint("n", i))
 	}
-	c.check(c.insist("cluster", "status"))
-	c.check(c.insist("user", "create", user, "--password-file", "user.password"))
-	c.check(c.insist("acl", "allow", user, "pub,sub", "Topic:*", "Group:*"))
-	c.serve("proxy", "proxy", "--listen", c.proxy(), "--namesrv", c.nameServer(), "--tls-ca", "tls/ca.pem")
+	harness.Must(c.t, c.retry("cluster", "status"))
+	harness.Must(c.t, c.retry("user", "create", user, "--password-file", "user.password"))
+	harness.Must(c.t, c.retry("acl", "allow", user, "pub,sub", "Topic:*", "Group:*"))
+	harness.Start(c.t, c.command("proxy", "--listen", c.proxy(), "--namesrv", c.nameServer(), "--tls-ca", "tls/ca.pem"))
 	return c
 }
 
 func (c *cluster) startNode(id string) {
-	c.brokers[id] = c.serve(id, "broker", "--node", id, "-c", "cluster.hcl")
-}
-
-func (c *cluster) check(err error) {
-	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	c.brokers[id] = harness.Start(c.t, c.command("broker", "--node", id, "-c", "cluster.hcl"))
 }
 
 func (c *cluster) address(node, port int) string {
 	return fmt.Sprintf("127.0.0.%d:%d", node+1, c.port(node, port))
 }
 
-func (c *cluster) port(node, port int) int { return c.portBase + 10 + 50*node + port }
+func (c *cluster) port(node, port int) int { return portBase + 10 + 50*node + port }
 
-func (c *cluster) proxy() string { return fmt.Sprint("127.0.0.1:", c.portBase+1) }
+func (c *cluster) proxy() string { return fmt.Sprint("127.0.0.1:", portBase+1) }
 
-func (c *cluster) nameServer() string { return fmt.Sprint("127.0.0.1:", c.portBase) }
+func (c *cluster) nameServer() string { return fmt.Sprint("127.0.0.1:", portBase) }
 
 func (c *cluster) command(args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(c.t.Context(), c.program, args...)
+	cmd := harness.Command(c.t, args...)
 	cmd.Dir, cmd.Env = c.dir, []string{"XDG_CONFIG_HOME=" + c.dir}
-	return cmd
-}
-
-// serve starts a server, which runs until the test ends. The end of its log is shown if the test has failed.
-func (c *cluster) serve(name string, args ...string) *exec.Cmd {
-	var log bytes.Buffer
-	cmd := c.command(args...)
-	cmd.Stdout, cmd.Stderr = &log, &log
-	c.check(cmd.Start())
-	c.t.Cleanup(func() {
-		_ = cmd.Wait() // it was killed
-		if c.t.Failed() {
-			c.t.Logf("the log of %s ends with:\n%s", name, log.Bytes()[max(log.Len()-4000, 0):])
-		}
-	})
 	return cmd
 }
 
@@ -130,8 +103,8 @@ func (c *cluster) run(result any, args ...string) error {
 	return nil
 }
 
-// insist repeats a command until it succeeds.
-func (c *cluster) insist(args ...string) error {
+// retry repeats a command until it succeeds.
+func (c *cluster) retry(args ...string) error {
 	return eventually(func() error { return c.run(nil, args...) })
 }
 
@@ -142,7 +115,7 @@ func (c *cluster) aim(fault func(*cluster) error) {
 		c.startNode(c.victim)
 	}
 	var members []struct{ Group, Node, Role string }
-	c.check(eventually(func() error { return c.run(&members, "cluster", "status") }))
+	harness.Must(c.t, eventually(func() error { return c.run(&members, "cluster", "status") }))
 	for _, m := range members {
 		if m.Group == "RaftNode00" && m.Role == "leader" {
 			c.victim = m.Node
@@ -174,13 +147,5 @@ func (c *cluster) cutPower() error {
 	return nil
 }
 
-// eventually repeats try until it returns nil, or returns its last error after patience.
-func eventually(try func() error) error {
-	ticker := time.NewTicker(2 * time.Second)
-	defer ticker.Stop()
-	for end := time.Now().Add(patience); ; <-ticker.C {
-		if err := try(); err == nil || time.Now().After(end) {
-			return err
-		}
-	}
-}
+// eventually repeats try for a time that outlasts two route polls of a stock client, and its commit after them.
+func eventually(try func() error) error { return harness.Retry(harness.Patience, try) }

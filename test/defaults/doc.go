@@ -32,5 +32,4 @@
 // # Environment
 //
 //	TEST_BINARY  the program under test; default: it is built
-//	PORT_BASE    the first of 200 ports on 127.0.0.1 to 127.0.0.3; default 29700
 package defaults

@@ -3,10 +3,11 @@ package defaults
 import (
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 const (
@@ -28,10 +29,9 @@ func runIsolated(t *testing.T, rows []*row) {
 			t.Fatalf("%v: %v", cmd, err)
 		}
 	}
-	if os.Getenv("TEST_BINARY") == "" {
-		t.Setenv("TEST_BINARY", filepath.Join(t.TempDir(), "raftmq"))
-		run("go", "build", "-o", os.Getenv("TEST_BINARY"), "github.com/raftmq/raftmq/cmd/raftmq")
-	}
+	program, err := harness.Build(t.TempDir())
+	harness.Must(t, err)
+	t.Setenv("TEST_BINARY", program)
 	run(scripts+"compat-java.sh", *javaVersion, "build")
 	for _, r := range rows {
 		if r.grpc != "" {

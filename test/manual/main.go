@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"syscall"
 
+	"github.com/raftmq/raftmq/test/harness"
 	"github.com/raftmq/raftmq/test/transcript"
 )
 
@@ -92,19 +92,12 @@ func main() {
 func run(names []string, record, released bool) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	binary := os.Getenv("TEST_BINARY")
-	if binary == "" {
-		dir, err := os.MkdirTemp("", "manual")
-		if err != nil {
-			return err
-		}
-		defer os.RemoveAll(dir)
-		binary = filepath.Join(dir, "raftmq")
-		if out, err := exec.CommandContext(ctx, "go", "build", "-o", binary, "./cmd/raftmq").CombinedOutput(); err != nil {
-			return fmt.Errorf("go build: %w\n%s", err, out)
-		}
+	dir, err := os.MkdirTemp("", "manual")
+	if err != nil {
+		return err
 	}
-	binary, err := filepath.Abs(binary)
+	defer os.RemoveAll(dir)
+	binary, err := harness.Build(dir)
 	if err != nil {
 		return err
 	}

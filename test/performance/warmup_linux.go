@@ -26,7 +26,7 @@ func (r *runner) warmProducer(s *system, protocol, address string, d time.Durati
 	})
 }
 
-// untilSteady gives up after the time of -warm-up-max. The tables then leave out the figures of a JVM that still compiles.
+// untilSteady gives up after the time of -warm-up-max. The tables then have no figure of a compiling JVM.
 func (r *runner) untilSteady(s *system, threads int) error {
 	_, steady, err := bench.WarmUp(0, r.warmUpMax, func() (float64, error) {
 		x, err := r.sampleSends(s, threads, warmUpStep, sample{})

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,6 +18,7 @@ import (
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/internal/objectstore/s3store"
 	"github.com/raftmq/raftmq/internal/wait"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 const (
@@ -35,7 +35,7 @@ var (
 // Server is a running S3 server with one bucket. It is stopped when the test ends.
 type Server struct {
 	address string
-	process *os.Process
+	process *harness.Process
 }
 
 // Options are those of an empty store in the bucket.
@@ -65,11 +65,7 @@ func Start(t testing.TB) *Server {
 	}
 	weed, err := exec.LookPath("weed")
 	if err != nil {
-		const missing = "weed (SeaweedFS) is not in PATH; docs/internals/testing.md says how to install it"
-		if os.Getenv("REQUIRE") != "" {
-			t.Fatal(missing)
-		}
-		t.Skip(missing)
+		harness.Missing(t, "weed (SeaweedFS) is not in PATH; docs/internals/testing.md says how to install it")
 	}
 	return start(t, func(dir string, s3Port int, ports []int) *exec.Cmd {
 		identities := fmt.Sprintf(`{"identities": [
@@ -91,40 +87,15 @@ func Start(t testing.TB) *Server {
 	})
 }
 
-var errExited = errors.New("the server has exited")
-
-// start runs the server that command describes. Another process can take a port between its choice and its use, so a
-// server that exits gets new ports.
+// start runs the server that command describes.
 func start(t testing.TB, command func(dir string, s3Port int, otherPorts []int) *exec.Cmd) *Server {
 	t.Helper()
-	for attempt := 1; ; attempt++ {
-		dir, ports := t.TempDir(), freePorts(t, 8)
-		log, err := os.Create(filepath.Join(dir, "server.log"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		cmd := command(dir, ports[0], ports[1:])
-		cmd.Dir, cmd.Stdout, cmd.Stderr = dir, log, log
-		cmd.Env = append(cmd.Env, "HOME="+dir, "TMPDIR="+dir) // none of the user's settings or credentials
-		cmd.SysProcAttr = dieWithParent()
-		if err := errors.Join(cmd.Start(), log.Close()); err != nil {
-			t.Fatal(err)
-		}
-		running, exited := context.WithCancelCause(context.Background())
-		go func() { exited(fmt.Errorf("%w: %v", errExited, cmd.Wait())) }()
-		t.Cleanup(func() {
-			cmd.Process.Kill()
-			<-running.Done()
-		})
-		s := &Server{address: fmt.Sprint("127.0.0.1:", ports[0]), process: cmd.Process}
-		if err = s.createBucket(running); err == nil {
-			return s
-		}
-		if attempt == 3 || !errors.Is(err, errExited) {
-			output, _ := os.ReadFile(log.Name())
-			t.Fatalf("%s: %v\n%s", strings.Join(cmd.Args, " "), err, output[max(len(output)-4000, 0):])
-		}
-	}
+	dir, base := t.TempDir(), harness.FreeBase(t)
+	cmd := command(dir, base, []int{base + 1, base + 2, base + 3, base + 4, base + 5, base + 6, base + 7})
+	cmd.Dir, cmd.Env = dir, append(cmd.Env, "HOME="+dir, "TMPDIR="+dir) // none of the user's settings or credentials
+	s := &Server{address: fmt.Sprint("127.0.0.1:", base), process: harness.Start(t, cmd)}
+	harness.Must(t, s.createBucket(s.process.Running))
+	return s
 }
 
 // createBucket also waits for two writes in a row: SeaweedFS accepts one at once, and then delays the others until 15 s
@@ -154,16 +125,4 @@ func (s *Server) createBucket(ctx context.Context) error {
 		return errors.Join(context.Cause(ctx), err)
 	}
 	return nil
-}
-
-func freePorts(t testing.TB, count int) (ports []int) {
-	for range count {
-		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer ln.Close()
-		ports = append(ports, ln.Addr().(*net.TCPAddr).Port)
-	}
-	return ports
 }

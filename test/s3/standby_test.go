@@ -1,7 +1,6 @@
 package s3
 
 import (
-	"context"
 	"crypto/rand"
 	"encoding/base64"
 	"flag"
@@ -14,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftmq/raftmq/internal/wait"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 var (
@@ -30,31 +29,7 @@ const password = "the-password-of-the-test"
 type site struct {
 	t         *testing.T
 	file      string
-	processes []*exec.Cmd
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-// launch starts a program that ends with the test.
-func launch(t *testing.T, logFile, program string, args ...string) *exec.Cmd {
-	log, err := os.Create(logFile)
-	must(t, err)
-	defer log.Close()
-	cmd := exec.CommandContext(t.Context(), program, args...)
-	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = log, log, dieWithParent()
-	must(t, cmd.Start())
-	t.Cleanup(func() {
-		cmd.Wait()
-		if text, _ := os.ReadFile(logFile); t.Failed() {
-			t.Logf("%s:\n%s", logFile, text[max(len(text)-1500, 0):])
-		}
-	})
-	return cmd
+	processes []*harness.Process
 }
 
 func startSite(t *testing.T, host, settings string) *site {
@@ -71,9 +46,9 @@ func startSite(t *testing.T, host, settings string) *site {
 		text += "}\n"
 	}
 	s := &site{t: t, file: filepath.Join(dir, "cluster.hcl")}
-	must(t, os.WriteFile(s.file, []byte(text), 0o600))
+	harness.Must(t, os.WriteFile(s.file, []byte(text), 0o600))
 	for _, line := range []string{"namesrv", "broker --node n0", "broker --node n1", "broker --node n2"} {
-		s.processes = append(s.processes, launch(t, filepath.Join(dir, line), *standbyProgram, append(strings.Fields(line), "-c", s.file)...))
+		s.processes = append(s.processes, harness.Start(t, exec.Command(*standbyProgram, append(strings.Fields(line), "-c", s.file)...)))
 	}
 	return s
 }
@@ -95,23 +70,16 @@ func (s *site) run(input, format string, args ...any) (out string) {
 
 func eventually(t *testing.T, check func() error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 6*time.Minute)
-	defer cancel()
-	for err := check(); err != nil; err = check() {
-		if !wait.Sleep(ctx, 2*time.Second) {
-			t.Fatal(err)
-		}
-	}
+	harness.Must(t, harness.Retry(6*time.Minute, check))
 }
 
 // journal is the output of testdata/StandbyClients.java.
-type journal string
+type journal struct{ *harness.Process }
 
 // times returns the messages with an event after a time.
 func (j journal) times(event string, after time.Time) map[string]time.Time {
-	text, _ := os.ReadFile(string(j)) // launch has created it
 	all := map[string]time.Time{}
-	for line := range strings.Lines(string(text)) {
+	for line := range strings.Lines(j.Output()) {
 		var body string
 		var millis int64
 		if _, err := fmt.Sscanf(line, event+" %s %d\n", &body, &millis); err == nil && millis > after.UnixMilli() {
@@ -145,12 +113,12 @@ func TestJavaClientsFollowAPromotion(t *testing.T) {
 		t.Skip("needs -standby")
 	}
 	if *standbyProgram == "" {
-		*standbyProgram = filepath.Join(t.TempDir(), "raftmq")
-		must(t, exec.Command("go", "build", "-o", *standbyProgram, "../../cmd/raftmq").Run())
+		defer harness.Clean()
+		*standbyProgram = harness.Program(t)
 	}
 	if *standbyLibrary == "" {
 		*standbyLibrary = "../compat/java/target/5.5.0/lib"
-		must(t, exec.Command("../../scripts/compat-java.sh", "5.5.0", "build").Run())
+		harness.Must(t, exec.Command("../../scripts/compat-java.sh", "5.5.0", "build").Run())
 	}
 	tier := Start(t).Tier()
 	for _, mebibytes := range []int{*standbyHistory, 10 * *standbyHistory} {
@@ -163,17 +131,17 @@ func TestJavaClientsFollowAPromotion(t *testing.T) {
 
 func promoteUnderLoad(t *testing.T, tier string, mebibytes int) {
 	dir := t.TempDir()
-	hosts, secret, j := filepath.Join(dir, "hosts"), filepath.Join(dir, "password"), journal(filepath.Join(dir, "clients"))
-	pointName := func(host string) { must(t, os.WriteFile(hosts, []byte(host+" namesrv.test\n"), 0o600)) }
-	must(t, os.WriteFile(secret, []byte(password), 0o600))
+	hosts, secret := filepath.Join(dir, "hosts"), filepath.Join(dir, "password")
+	pointName := func(host string) { harness.Must(t, os.WriteFile(hosts, []byte(host+" namesrv.test\n"), 0o600)) }
+	harness.Must(t, os.WriteFile(secret, []byte(password), 0o600))
 	production := startSite(t, "127.0.0.2", tier)
 	for _, line := range []string{"cluster status", "user create root --super --password-file " + secret, "acl on --yes", "cluster add-group added",
 		"cluster status", "topic create orders --queues 1", "topic create history --queues 1 --retention 365d"} {
 		production.run("", "%s", line)
 	}
 	pointName("127.0.0.2")
-	clients := launch(t, string(j), "java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Duser.home="+dir, "-Djdk.net.hosts.file="+hosts,
-		"-cp", *standbyLibrary+"/*", "testdata/StandbyClients.java", fmt.Sprint("namesrv.test:", *standbyPorts), "root", password)
+	j := journal{harness.Start(t, exec.Command("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Duser.home="+dir, "-Djdk.net.hosts.file="+hosts,
+		"-cp", *standbyLibrary+"/*", "testdata/StandbyClients.java", fmt.Sprint("namesrv.test:", *standbyPorts), "root", password))}
 	noise := make([]byte, 192<<10)
 	rand.Read(noise)
 	production.run(strings.Repeat(base64.StdEncoding.EncodeToString(noise)+"\n", 4*mebibytes), "topic produce history")
@@ -183,7 +151,7 @@ func promoteUnderLoad(t *testing.T, tier string, mebibytes int) {
 	t.Log("\n" + production.run("", "tier status") + standby.run("", "cluster promote --dry-run"))
 
 	for _, p := range production.processes {
-		must(t, p.Process.Kill())
+		p.Kill()
 	}
 	killed := time.Now()
 	t.Log("\n" + standby.run("", "cluster promote"))
@@ -202,7 +170,7 @@ func promoteUnderLoad(t *testing.T, tier string, mebibytes int) {
 		}
 		return nil
 	})
-	must(t, clients.Process.Kill())
+	j.Kill()
 	received, survived := j.times("received", time.Time{}), map[string]bool{}
 	for _, body := range regexp.MustCompile(`order-\d+`).FindAllString(standby.run("", "topic consume orders --from first --timeout 5s"), -1) {
 		survived[body] = true

@@ -41,6 +41,7 @@ func search(full bool) []phase {
 				flags: "-timeout 20m -run 'TestAccessOfStockClients|TestFeaturesWithCredentials'", packages: "."}},
 			{name: "migration", script: "scripts/migration-check.sh version=5.5.0 && scripts/migration-check.sh version=4.9.7"},
 			{name: "migration-guide", script: "scripts/migration-guide.sh"},
+			{name: "migration-producers", script: "scripts/migration-check.sh order=producers"},
 			{name: "migration-dledger", script: "scripts/migration-check.sh from=dledger"},
 			{name: "integrations", tests: &goTest{flags: "-timeout 30m -run TestIntegrations", packages: "./test/cluster", args: "-integrations"}},
 			{name: "transcripts", script: "go run ./test/manual"}, // on the default ports

@@ -3,12 +3,11 @@
 package upgrade
 
 import (
-	"bufio"
 	"encoding/json"
 	"os"
-	"os/exec"
-	"strings"
 	"testing"
+
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // TestOneCommandUpgradesAGroup has raftmq upgrade put the present program in the place of the released one, is stopped
@@ -29,7 +28,7 @@ func TestOneCommandUpgradesAGroup(t *testing.T) {
 // upgrade runs the command, which must restart every member.
 func (g *group) upgrade(args ...string) {
 	g.t.Helper()
-	out, err := run("", append([]string{present, "upgrade", "--dir", g.dir, "--binary", present, "-o", "json"}, args...)...)
+	out, err := run("", append([]string{present, "upgrade", "--dir", g.Dir, "--binary", present, "-o", "json"}, args...)...)
 	var steps []struct{ Node, After string }
 	if err == nil {
 		err = json.Unmarshal(out, &steps)
@@ -50,21 +49,9 @@ func (g *group) upgrade(args ...string) {
 // stopUpgrade interrupts the command when it restarts the first member.
 func (g *group) stopUpgrade() {
 	g.t.Helper()
-	cmd := exec.Command(present, "upgrade", "--dir", g.dir, "--binary", present, "--all")
-	said, err := cmd.StderrPipe()
-	if err == nil {
-		err = cmd.Start()
-	}
-	if err != nil {
-		g.t.Fatal(err)
-	}
-	lines := bufio.NewScanner(said)
-	for lines.Scan() {
-		if strings.HasSuffix(lines.Text(), ": restarting") {
-			cmd.Process.Signal(os.Interrupt)
-		}
-	}
-	if err := cmd.Wait(); err == nil {
+	upgrade := harness.Start(g.t, harness.Command(g.t, "upgrade", "--dir", g.Dir, "--binary", present, "--all"))
+	upgrade.AwaitOutput(": restarting\n")
+	if upgrade.Stop(os.Interrupt) == nil {
 		g.t.Error("an upgrade that was interrupted says that it is done")
 	}
 }

@@ -19,7 +19,7 @@
 //  1. A released program is built from the commit itself. Where the repository does not have it, as in a shallow clone,
 //     its tests are left out and say so, or fail if REQUIRE is set.
 //  2. Of members that run a release no more is asked than it promised, and all that it can do.
-//  3. Processes listen on loopback, on free ports from 26000 to 26999, and end with their test.
+//  3. Processes listen on loopback, on free ports, and end with their test.
 //  4. A slow machine fails no test: a step may meet an election, and deadlines only detect that something never
 //     happens.
 //  5. By default each test runs with the few releases that it names, among them the last. With -all-releases it runs

@@ -241,7 +241,7 @@ func (g *group) events() (kinds []string) {
 	g.t.Helper()
 	var out []byte
 	g.insist("raftmq events", func(context.Context) (err error) {
-		out, err = run("", present, "events", "--dir", g.dir, "-o", "json")
+		out, err = run("", present, "events", "--dir", g.Dir, "-o", "json")
 		return err
 	})
 	var all []struct{ Kind string }

@@ -20,6 +20,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/protocol"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // The leader has room, so it accepts sends until neither follower can store another entry.
@@ -85,24 +86,24 @@ func startOnSmallDisks(t *testing.T, old *release, sizes ...int) *smallGroup {
 	if err == nil {
 		err = unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, "")
 	}
-	if errors.Is(err, os.ErrPermission) && os.Getenv("REQUIRE") == "" {
-		t.Skip("no permission for a mount namespace")
+	if errors.Is(err, os.ErrPermission) {
+		harness.Missing(t, "no permission for a mount namespace")
 	}
-	g, base := &smallGroup{group: &group{t: t, old: old, dir: t.TempDir()}}, freePorts(t)
-	g.succeeds(err)
+	g, base := &smallGroup{group: newGroup(t, old, t.TempDir())}, harness.FreeBase(t)
+	harness.Must(g.t, err)
 	t.Cleanup(g.stop)
 	g.dev(old.program, "up", "--nodes", fmt.Sprint(len(sizes)), "--port-base", fmt.Sprint(base))
 	g.dev(old.program, "down")
 	for i, size := range sizes {
 		name := fmt.Sprint("n", i)
-		g.succeeds(unix.Mount("tmpfs", filepath.Join(g.dir, name), "tmpfs", 0, fmt.Sprintf("size=%dm,mode=700", size)))
+		harness.Must(g.t, unix.Mount("tmpfs", filepath.Join(g.Dir, name), "tmpfs", 0, fmt.Sprintf("size=%dm,mode=700", size)))
 		g.nodes = append(g.nodes, name)
 	}
 	g.edit(`commitlog_file_size = "64MiB"`, "commitlog_file_size = \"2MiB\"\nboundary_size = \"2MiB\"\ndisk_reserve = \"4MiB\"\n"+keepAll)
 	g.dev(old.program, "up")
 
 	g.client, err = client.New(client.Options{NameServers: []string{fmt.Sprint("127.0.0.1:", base)}, Timeout: 3 * time.Second})
-	g.succeeds(err)
+	harness.Must(g.t, err)
 	t.Cleanup(func() { g.client.Close() })
 	g.producer = g.client.NewProducer(client.ProducerOptions{Retries: -1})
 	g.until("topic and consumer group exist", func() bool {
@@ -113,34 +114,25 @@ func startOnSmallDisks(t *testing.T, old *release, sizes ...int) *smallGroup {
 	return g
 }
 
-func (g *group) succeeds(err error) {
-	g.t.Helper()
-	if err != nil {
-		g.t.Fatal(err)
-	}
-}
-
 func (g *smallGroup) stop() {
-	g.dev(present, "down")
+	g.Dev("down")
 	for _, name := range g.nodes {
-		if log := strings.Split(g.log(name), "\n"); g.t.Failed() {
-			g.t.Logf("%s, with %d bytes free:\n%s", name, g.freeBytes(name), strings.Join(log[max(0, len(log)-30):], "\n"))
-		}
-		g.succeeds(unix.Unmount(filepath.Join(g.dir, name), unix.MNT_DETACH))
+		g.t.Logf("%s has %d bytes free", name, g.freeBytes(name))
+		harness.Must(g.t, unix.Unmount(filepath.Join(g.Dir, name), unix.MNT_DETACH))
 	}
 }
 
 // edit replaces a text in the cluster file.
 func (g *smallGroup) edit(old, replacement string) {
-	file := filepath.Join(g.dir, "cluster.hcl")
+	file := filepath.Join(g.Dir, "cluster.hcl")
 	text, err := os.ReadFile(file)
-	g.succeeds(err)
-	g.succeeds(os.WriteFile(file, []byte(strings.Replace(string(text), old, replacement, 1)), 0o600))
+	harness.Must(g.t, err)
+	harness.Must(g.t, os.WriteFile(file, []byte(strings.Replace(string(text), old, replacement, 1)), 0o600))
 }
 
 func (g *smallGroup) freeBytes(name string) int64 {
 	var s unix.Statfs_t
-	g.succeeds(unix.Statfs(filepath.Join(g.dir, name), &s))
+	harness.Must(g.t, unix.Statfs(filepath.Join(g.Dir, name), &s))
 	return int64(s.Bavail) * int64(s.Bsize)
 }
 
@@ -176,8 +168,8 @@ func (g *smallGroup) commitUntilFailure() {
 // restart restarts the nodes one by one, as docs/upgrades.md says: without waiting for them to become ready.
 func (g *smallGroup) restart(program string) {
 	for _, name := range slices.Backward(g.nodes) {
-		g.dev(present, "kill", name)
-		_, _ = run("", program, "dev", "start", name, "--dir", g.dir, "--timeout", "1s")
+		g.Kill(name)
+		_, _ = run("", program, "dev", "start", name, "--dir", g.Dir, "--timeout", "1s")
 	}
 }
 

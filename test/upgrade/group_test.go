@@ -4,10 +4,8 @@ package upgrade
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,15 +17,9 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/console"
-	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/test/cluster"
+	"github.com/raftmq/raftmq/test/harness"
 )
-
-// portSpan is how many ports a dev cluster may use, from its base on.
-const portSpan = 100
-
-// The groups listen on loopback in [portsBegin, portsEnd). Suites that run at the same time have other ranges.
-const portsBegin, portsEnd = 26000, 27000
 
 // within is the deadline for anything that a group must do. It is far above what a busy machine needs, and above the
 // invisibility timeout of a popped message.
@@ -38,41 +30,27 @@ const exitUnhealthy = 3
 
 // group is three members and a NameServer under the dev commands, and the load on them.
 type group struct {
-	t    *testing.T
-	old  *release // that it began with
-	dir  string
+	t   *testing.T
+	old *release // that it began with
+	*harness.Cluster
 	load *cluster.Load
 	cluster.Group
 }
 
-// member is what dev status tells of one.
-type member struct {
-	ID     string
-	Role   string
-	Client string
-	Admin  string
-	Dir    string
+// newGroup starts nothing.
+func newGroup(t *testing.T, old *release, dir string) *group {
+	return &group{t: t, old: old, Cluster: harness.NewCluster(t, dir, "")}
 }
 
 // start starts a group of a released program under load, with segments of a size.
 func start(t *testing.T, old *release, segment string) *group {
-	base := freePorts(t)
-	g := &group{t: t, old: old, dir: vfs.LargeMemDir(t)}
-	t.Cleanup(func() {
-		if t.Failed() {
-			for _, name := range []string{"n0", "n1", "n2"} {
-				log := strings.Split(g.log(name), "\n")
-				t.Logf("%s:\n%s", name, strings.Join(log[max(0, len(log)-30):], "\n"))
-			}
-		}
-		g.dev(present, "down", "--wipe")
-	})
+	g, base := newGroup(t, old, harness.DataDir(t)), harness.FreeBase(t)
 	g.dev(old.program, "up", "--nodes", "3", "--port-base", fmt.Sprint(base))
 	g.dev(old.program, "down")
 	g.configure(segment)
 	g.dev(old.program, "up")
 	g.Group = cluster.Group{T: t, NameServers: []string{fmt.Sprint("127.0.0.1:", base)}, Members: map[string]string{}, Queues: 4}
-	for _, m := range g.members() {
+	for _, m := range g.Nodes() {
 		g.Members[m.ID] = m.Client
 	}
 	if err := g.CreateTopic(); err != nil {
@@ -87,7 +65,7 @@ func start(t *testing.T, old *release, segment string) *group {
 // times. They keep a few segments.
 func (g *group) configure(segment string) {
 	const size = `commitlog_file_size = "64MiB"`
-	file := filepath.Join(g.dir, "cluster.hcl")
+	file := filepath.Join(g.Dir, "cluster.hcl")
 	text, err := os.ReadFile(file)
 	if err == nil {
 		changed := strings.Replace(string(text), size, fmt.Sprintf("commitlog_file_size = %q\nboundary_size = %[1]q\nretention_size = %[1]q", segment), 1)
@@ -98,62 +76,23 @@ func (g *group) configure(segment string) {
 	}
 }
 
-// portBases are the port ranges that no group of this run uses.
-var portBases = func() chan int {
-	bases := make(chan int, (portsEnd-portsBegin)/portSpan)
-	for base := portsBegin; base < portsEnd; base += portSpan {
-		bases <- base
-	}
-	return bases
-}()
-
-// freePorts reserves a range of ports until the end of the test, and returns its first port.
-func freePorts(t *testing.T) int {
-	for range cap(portBases) {
-		base := <-portBases
-		free := true
-		for port := base; port < base+portSpan && free; port++ {
-			ln, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port))
-			if free = err == nil; free {
-				ln.Close()
-			}
-		}
-		if free {
-			t.Cleanup(func() { portBases <- base })
-			return base
-		}
-		portBases <- base
-	}
-	t.Fatalf("no %d free ports in a row between %d and %d", portSpan, portsBegin, portsEnd)
-	return 0
-}
-
 // dev runs a dev command of a program.
 func (g *group) dev(program, command string, args ...string) []byte {
 	g.t.Helper()
 	if command == "up" || command == "start" {
 		args = append(args, "--timeout", within.String())
 	}
-	out, err := run("", append([]string{program, "dev", command, "--dir", g.dir}, args...)...)
+	out, err := run("", append([]string{program, "dev", command, "--dir", g.Dir}, args...)...)
 	if err != nil {
 		g.t.Fatal(err)
 	}
 	return out
 }
 
-func (g *group) members() []member {
-	g.t.Helper()
-	var s struct{ Nodes []member }
-	if err := json.Unmarshal(g.dev(present, "status", "-o", "json"), &s); err != nil {
-		g.t.Fatal(err)
-	}
-	return s.Nodes
-}
-
 // next is the member that is to be replaced next: the leader after all others.
 func (g *group) next(done map[string]bool) string {
 	var last string
-	for _, m := range g.members() {
+	for _, m := range g.Nodes() {
 		if !done[m.ID] && (last == "" || m.Role != "leader") {
 			last = m.ID
 		}
@@ -164,16 +103,16 @@ func (g *group) next(done map[string]bool) string {
 // replace stops a member as its operator does, and starts it with another program.
 func (g *group) replace(name, program string) {
 	g.t.Helper()
-	g.dev(present, "kill", name, "--signal", "TERM")
+	g.Dev("kill", name, "--signal", "TERM")
 	g.dev(program, "start", name)
 }
 
 // rejoin starts a member with another program and without its files. The leader sends it an image.
 func (g *group) rejoin(name, program string) {
 	g.t.Helper()
-	g.dev(present, "kill", name, "--signal", "TERM")
+	g.Dev("kill", name, "--signal", "TERM")
 	g.raft(program, "rejoin", name)
-	if log := g.log(name); !strings.Contains(log, "installed snapshot") && !strings.Contains(log, "switched to image") { // the wording of earlier releases
+	if log := g.Log(name); !strings.Contains(log, "installed snapshot") && !strings.Contains(log, "switched to image") { // the wording of earlier releases
 		g.t.Errorf("%s has got no image", name)
 	}
 	g.goesOn()
@@ -183,10 +122,10 @@ func (g *group) rejoin(name, program string) {
 func (g *group) lead(name string) {
 	g.t.Helper()
 	g.until(name+" leads", func() bool {
-		if slices.ContainsFunc(g.members(), func(m member) bool { return m.ID == name && m.Role == "leader" }) {
+		if slices.ContainsFunc(g.Nodes(), func(m harness.Node) bool { return m.ID == name && m.Role == "leader" }) {
 			return true
 		}
-		if _, err := run("", present, "raft", "transfer-leader", "--dir", g.dir, "--to", name); err != nil {
+		if _, err := run("", present, "raft", "transfer-leader", "--dir", g.Dir, "--to", name); err != nil {
 			g.t.Log(err)
 		}
 		return false
@@ -197,7 +136,7 @@ func (g *group) lead(name string) {
 func (g *group) raft(program, command string, args ...string) {
 	g.t.Helper()
 	g.until("raft "+command, func() bool {
-		_, err := run("", append([]string{program, "raft", command, "--dir", g.dir}, args...)...)
+		_, err := run("", append([]string{program, "raft", command, "--dir", g.Dir}, args...)...)
 		var exit *exec.ExitError
 		if errors.As(err, &exit) && exit.ExitCode() == exitUnhealthy {
 			g.t.Log(err)
@@ -211,7 +150,7 @@ func (g *group) raft(program, command string, args ...string) {
 // levels returns the feature level that each member reports. It is 0 for a member that does not answer or whose release
 // reports none.
 func (g *group) levels() (levels []uint32) {
-	for _, m := range g.members() {
+	for _, m := range g.Nodes() {
 		ctx, cancel := context.WithTimeout(g.t.Context(), within)
 		p, err := console.Client{Address: m.Admin}.Process(ctx)
 		cancel()
@@ -239,7 +178,7 @@ func (g *group) goesOn() {
 	g.t.Helper()
 	g.until("one leads and two follow", func() bool {
 		roles := map[string]int{}
-		for _, m := range g.members() {
+		for _, m := range g.Nodes() {
 			roles[m.Role]++
 		}
 		return roles["leader"] == 1 && roles["follower"] == 2
@@ -257,13 +196,12 @@ func (g *group) served() {
 
 func (g *group) until(what string, done func() bool) {
 	g.t.Helper()
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for end := time.Now().Add(within); !done(); <-tick.C {
-		if time.Now().After(end) {
-			g.t.Fatalf("not within %v: %s", within, what)
+	harness.MustRetry(g.t, func() error {
+		if !done() {
+			return fmt.Errorf("never: %s", what)
 		}
-	}
+		return nil
+	})
 }
 
 // insist repeats a request until it succeeds. A refusal that another attempt cannot change fails the test at once.
@@ -276,18 +214,10 @@ func (g *group) insist(what string, try func(ctx context.Context) error) {
 	}
 }
 
-func (g *group) log(name string) string {
-	text, err := os.ReadFile(filepath.Join(g.dir, "log", name+".log"))
-	if err != nil {
-		g.t.Error(err)
-	}
-	return string(text)
-}
-
 // logged counts the members in whose log a text is.
 func (g *group) logged(text string) (count int) {
 	for name := range g.Members {
-		if strings.Contains(g.log(name), text) {
+		if strings.Contains(g.Log(name), text) {
 			count++
 		}
 	}
@@ -303,10 +233,10 @@ func (g *group) finish() {
 		g.t.Error(v)
 	}
 	var dirs []string
-	for _, m := range g.members() {
+	for _, m := range g.Nodes() {
 		dirs = append(dirs, m.Dir)
 	}
-	g.dev(present, "down")
+	g.Dev("down")
 	for _, what := range []string{"verify", "compare"} {
 		if _, err := run("", append([]string{present, "debug", what}, dirs...)...); err != nil {
 			g.t.Error(err)

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/client"
-	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // sendKeyed sends a message with a key to the topic of the features, and returns its recall handle if it is scheduled.
@@ -106,20 +106,19 @@ func TestAMergedKeyIndexSurvivesTheWayBack(t *testing.T) {
 	}
 	fromLast(t, func(t *testing.T, old *release) {
 		const entriesToMerge, keysOfMessage, batch = 130 << 18, 64, 500
-		base, s := freePorts(t), &site{group: &group{t: t, old: old, dir: vfs.LargeMemDir(t)}}
-		t.Cleanup(func() { s.dev(present, "down", "--wipe") })
+		base, s := harness.FreeBase(t), &site{group: newGroup(t, old, harness.DataDir(t))}
 		s.dev(old.program, "up", "--nodes", "1", "--port-base", fmt.Sprint(base))
 		s.T, s.NameServers, s.Members = t, []string{fmt.Sprint("127.0.0.1:", base)}, map[string]string{"n0": ""}
-		file, err := os.ReadFile(filepath.Join(s.dir, "cluster.hcl"))
-		s.succeeds(err)
-		dir := filepath.Join(s.members()[0].Dir, "keyindex")
+		file, err := os.ReadFile(filepath.Join(s.Dir, "cluster.hcl"))
+		harness.Must(s.t, err)
+		dir := filepath.Join(s.Nodes()[0].Dir, "keyindex")
 		runs := func() []string {
 			names, err := filepath.Glob(filepath.Join(dir, "*[0-9]"))
-			s.succeeds(err)
+			harness.Must(s.t, err)
 			return names
 		}
 		restart := func(program string, whileStopped func()) {
-			s.dev(present, "down")
+			s.Dev("down")
 			whileStopped()
 			s.dev(program, "up")
 		}
@@ -141,11 +140,11 @@ func TestAMergedKeyIndexSurvivesTheWayBack(t *testing.T) {
 		s.finds(b, "newest")
 
 		var before []string
-		source := filepath.Join(s.dir, "source-of-the-merge")
+		source := filepath.Join(s.Dir, "source-of-the-merge")
 		restart(present, func() {
 			s.writeFile(fmt.Sprintf("feature_level_max = %d\n%s", old.level, file))
 			before = runs()
-			s.succeeds(os.Link(before[0], source))
+			harness.Must(s.t, os.Link(before[0], source))
 		})
 		s.until("runs are merged", func() bool { return !slices.Contains(runs(), before[0]) })
 		s.finds(b, "oldest", "newest")
@@ -160,7 +159,7 @@ func TestAMergedKeyIndexSurvivesTheWayBack(t *testing.T) {
 			t.Error("the key index was rebuilt")
 		}
 
-		restart(old.program, func() { s.succeeds(os.Rename(source, before[0])) }) // as after a crash before the sources were removed
+		restart(old.program, func() { harness.Must(s.t, os.Rename(source, before[0])) }) // as after a crash before the sources were removed
 		s.finds(b, "oldest", "newest")
 		if s.logged(rebuildsKeys) == 0 {
 			t.Error("overlapping runs were used")

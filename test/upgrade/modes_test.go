@@ -16,7 +16,7 @@ import (
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/identity"
 	"github.com/raftmq/raftmq/internal/nodes/layout"
-	"github.com/raftmq/raftmq/internal/vfs"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // modes are the states in which release 0.7.5 can leave a cluster.
@@ -54,15 +54,15 @@ func TestEveryModeIsUpgradedAndRolledBack(t *testing.T) {
 				}
 				s.writeFile(s.file)
 				for _, m := range s.status() {
-					s.succeeds(syscall.Kill(m.PID, syscall.SIGHUP))
+					harness.Must(s.t, syscall.Kill(m.PID, syscall.SIGHUP))
 				}
 				s.awaitLevel(state.Level())
 				s.until("all nodes know one cluster id", s.hasIdentity)
 				s.use(present)
 				s.use(old.program) // its commands
 
-				s.dev(present, "kill", "n0", "--signal", "TERM")
-				s.succeeds(os.RemoveAll(filepath.Join(s.dir, "n0")))
+				s.Dev("kill", "n0", "--signal", "TERM")
+				harness.Must(s.t, os.RemoveAll(filepath.Join(s.Dir, "n0")))
 				s.dev(present, "start", "n0")
 				s.awaitLevel(state.Level())
 				s.use(present)
@@ -83,31 +83,23 @@ type site struct {
 }
 
 func startSite(t *testing.T, old *release, groups int) *site {
-	s, base := &site{group: &group{t: t, old: old, dir: vfs.LargeMemDir(t)}, groups: groups}, freePorts(t)
-	t.Cleanup(func() {
-		for _, node := range siteNodes {
-			if log := strings.Split(s.log(node), "\n"); t.Failed() {
-				t.Logf("%s:\n%s", node, strings.Join(log[max(0, len(log)-30):], "\n"))
-			}
-		}
-		s.dev(present, "down")
-	})
+	s, base := &site{group: newGroup(t, old, harness.DataDir(t)), groups: groups}, harness.FreeBase(t)
 	s.dev(old.program, "up", "--shared-nodes", "--groups", fmt.Sprint(groups), "--port-base", fmt.Sprint(base))
-	text, err := os.ReadFile(filepath.Join(s.dir, "cluster.hcl"))
-	s.succeeds(err)
+	text, err := os.ReadFile(filepath.Join(s.Dir, "cluster.hcl"))
+	harness.Must(s.t, err)
 	s.file = "linger = \"1s\"\n" + string(text)
 	return s
 }
 
 func (s *site) writeFile(text string) {
-	s.succeeds(os.WriteFile(filepath.Join(s.dir, "cluster.hcl"), []byte(text), 0o600))
+	harness.Must(s.t, os.WriteFile(filepath.Join(s.Dir, "cluster.hcl"), []byte(text), 0o600))
 }
 
 // foundGroupsApart lets each broker group begin without the others, as they did before there was a catalog.
 func (s *site) foundGroupsApart() {
 	s.dev(s.old.program, "down")
 	for _, node := range siteNodes {
-		s.succeeds(os.RemoveAll(filepath.Join(s.dir, node)))
+		harness.Must(s.t, os.RemoveAll(filepath.Join(s.Dir, node)))
 	}
 	block := regexp.MustCompile(`(?ms)^broker ".*?^\}\n`)
 	for _, one := range block.FindAllString(s.file, -1) {
@@ -130,7 +122,7 @@ func (s *site) storeLayout() {
 
 func (s *site) secure() {
 	const password = "5f0c1e7a9b3d4c68"
-	s.succeeds(os.WriteFile(filepath.Join(s.dir, "password"), []byte(password), 0o600))
+	harness.Must(s.t, os.WriteFile(filepath.Join(s.Dir, "password"), []byte(password), 0o600))
 	s.must(s.old.program, "user create admin --super --password-file password")
 	s.login = []string{"ROCKETMQ_ACCESS_KEY=admin", "ROCKETMQ_SECRET_KEY=" + password}
 	s.must(s.old.program, "acl on")
@@ -141,7 +133,7 @@ func (s *site) must(program, line string) (output string) {
 	s.t.Helper()
 	logged := map[string]bool{}
 	s.until(line, func() bool {
-		out, err := run(s.dir, slices.Concat([]string{"env"}, s.login, []string{program}, strings.Fields(line), []string{"--dir", s.dir})...)
+		out, err := run(s.Dir, slices.Concat([]string{"env"}, s.login, []string{program}, strings.Fields(line), []string{"--dir", s.Dir})...)
 		if output = string(out); err != nil && !logged[err.Error()] && len(logged) < 3 {
 			logged[err.Error()] = true
 			s.t.Log(err)
@@ -171,7 +163,7 @@ func (s *site) use(program string) {
 		}
 		return true
 	})
-	if _, err := run(s.dir, program, "topic", "produce", "orders", "-m", "anonymous", "--timeout", "1s", "--dir", s.dir); err == nil {
+	if _, err := run(s.Dir, program, "topic", "produce", "orders", "-m", "anonymous", "--timeout", "1s", "--dir", s.Dir); err == nil {
 		s.t.Fatal("an anonymous client has sent a message")
 	}
 }
@@ -185,7 +177,7 @@ type memberStatus struct {
 func (s *site) status() []memberStatus {
 	s.t.Helper()
 	var members []memberStatus
-	s.succeeds(json.Unmarshal([]byte(s.must(present, "cluster status -o json")), &members))
+	harness.Must(s.t, json.Unmarshal([]byte(s.must(present, "cluster status -o json")), &members))
 	return members
 }
 
@@ -200,7 +192,7 @@ func (s *site) awaitLevel(level uint32) {
 func (s *site) hasIdentity() bool {
 	ids := map[identity.ClusterID]bool{}
 	for _, node := range siteNodes {
-		text, _ := os.ReadFile(filepath.Join(s.dir, node, layout.FileName))
+		text, _ := os.ReadFile(filepath.Join(s.Dir, node, layout.FileName))
 		l, err := layout.Decode(text)
 		if err != nil {
 			return false

@@ -13,6 +13,8 @@ import (
 	"slices"
 	"sync"
 	"testing"
+
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 var (
@@ -102,23 +104,21 @@ func from(t *testing.T, some []*release, test func(t *testing.T, old *release)) 
 	t.Parallel()
 	for i, r := range some {
 		t.Run(r.commit, func(t *testing.T) {
-			if errors.Is(errs[i], errNoCommit) && os.Getenv("REQUIRE") == "" {
-				t.Skip(errs[i])
+			if errors.Is(errs[i], errNoCommit) {
+				harness.Missing(t, errs[i])
 			}
-			if errs[i] != nil {
-				t.Fatal(errs[i])
-			}
+			harness.Must(t, errs[i])
 			t.Parallel()
 			test(t, r)
 		})
 	}
 }
 
-// buildPresent builds the present program. TEST_BINARY would not do: it names no commit, by which raftmq upgrade tells
-// builds of one version apart.
+// buildPresent builds the present program, and makes the harness use it. A given TEST_BINARY would not do: it names no
+// commit, by which raftmq upgrade tells builds of one version apart.
 var buildPresent = sync.OnceValue(func() error {
 	present = filepath.Join(programs, "present")
-	return buildProgram(root, present, "present")
+	return errors.Join(buildProgram(root, present, "present"), os.Setenv("TEST_BINARY", present))
 })
 
 var errNoCommit = errors.New("the repository does not have the released commit")

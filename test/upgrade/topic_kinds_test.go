@@ -225,7 +225,7 @@ func (k *topicKinds) upgraded() {
 	k.refused(createTopic("%LMQ%new", ""), "light queue")
 	k.refused(sendTo(oldTopic, "listed", 0, message.PropertyMultiDispatch, prefixedTopic), "is an ordinary topic")
 
-	g.until("the NameServer hands its entry over", func() bool { return strings.Contains(g.log(nameServer), "KV entry handed over") })
+	g.until("the NameServer hands its entry over", func() bool { return strings.Contains(g.Log(nameServer), "KV entry handed over") })
 	k.putEntry("after")
 	k.must(k.createStaticTopic())
 
@@ -247,7 +247,7 @@ func (k *topicKinds) killLeader() {
 	g, leader := k.g, k.g.next(nil)
 	g.lead(leader)
 	for _, name := range []string{leader, nameServer} {
-		g.dev(present, "kill", name, "--signal", "KILL")
+		g.Dev("kill", name, "--signal", "KILL")
 	}
 	g.dev(present, "start", nameServer)
 	k.awaitRoute()

@@ -9,11 +9,12 @@ import (
 
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/cmd/internal/dev"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // requireLogin creates the super user admin and the user shop, turns authentication on, and returns the flags that name
 // each user.
-func requireLogin(t *testing.T, c *commandtest.Cluster) (admin, shop string) {
+func requireLogin(t *testing.T, c *harness.Cluster) (admin, shop string) {
 	t.Helper()
 	password := filepath.Join(t.TempDir(), "password")
 	if err := os.WriteFile(password, []byte("password-canary"), 0o600); err != nil {
@@ -21,7 +22,7 @@ func requireLogin(t *testing.T, c *commandtest.Cluster) (admin, shop string) {
 	}
 	c.MustClient("user", "create", "admin", "--super", "--password-file", password)
 	c.MustClient("user", "create", "shop", "--password-file", password)
-	commandtest.MustRun(t, "acl", "on", "--yes", "--dir", c.Dir, "--access-key", "admin", "--secret-key-file", password)
+	harness.MustRun(t, "acl", "on", "--yes", "--dir", c.Dir, "--access-key", "admin", "--secret-key-file", password)
 	return "--access-key admin --secret-key-file " + password, "--access-key shop --secret-key-file " + password
 }
 
@@ -30,11 +31,11 @@ func requireLogin(t *testing.T, c *commandtest.Cluster) (admin, shop string) {
 func TestAdminPortCommandsWithAuthentication(t *testing.T) {
 	c := commandtest.StartCluster(t, commandtest.ClusterOptions{RaftTimeout: commandtest.StableTimeout})
 	admin, shop := requireLogin(t, c)
-	commandtest.MustRun(t, "dev", "up", "--dir", c.Dir)
-	status := commandtest.MustRun(t, "dev", "status", "--dir", c.Dir, "-o", "json")
+	harness.MustRun(t, "dev", "up", "--dir", c.Dir)
+	status := harness.MustRun(t, "dev", "status", "--dir", c.Dir, "-o", "json")
 	port := "--admin " + regexp.MustCompile(`"admin": "(.*)"`).FindStringSubmatch(status)[1]
-	run := func(line, flags string) commandtest.Result {
-		return commandtest.Run(t, strings.Fields(strings.ReplaceAll(line, "FILE", filepath.Join(t.TempDir(), "out"))+" "+flags)...)
+	run := func(line, flags string) harness.Result {
+		return harness.Run(t, strings.Fields(strings.ReplaceAll(line, "FILE", filepath.Join(t.TempDir(), "out"))+" "+flags)...)
 	}
 	for _, line := range []string{"cluster status", "raft list-peers", "events", "acl check", "backup create FILE", "node drain n1 --undo", "raft boundary"} {
 		for _, flags := range []string{
@@ -68,7 +69,7 @@ func TestAdminPortCommandsWithAuthentication(t *testing.T) {
 func TestADevClusterWhoseFileHasNoToken(t *testing.T) {
 	c := commandtest.NewCluster(t, 1)
 	requireLogin(t, c)
-	commandtest.MustRun(t, "dev", "down", "--dir", c.Dir)
+	harness.MustRun(t, "dev", "down", "--dir", c.Dir)
 	file := filepath.Join(c.Dir, dev.ClusterFile)
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -81,7 +82,7 @@ func TestADevClusterWhoseFileHasNoToken(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, line := range []string{"dev up", "dev status", "cluster status"} {
-		if out := commandtest.MustRun(t, append(strings.Fields(line), "--dir", c.Dir)...); !strings.Contains(out, "leader") {
+		if out := harness.MustRun(t, append(strings.Fields(line), "--dir", c.Dir)...); !strings.Contains(out, "leader") {
 			t.Errorf("%s: %s", line, out)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // From nothing to a cluster that checks, and back. No command prints a password.
@@ -78,7 +79,7 @@ func TestUsersOfACluster(t *testing.T) {
 		if args[0] != "mqadmin" {
 			args = append(args, step.as...)
 		}
-		r := commandtest.Run(t, args...)
+		r := harness.Run(t, args...)
 		said := r.Stdout + r.Stderr
 		if r.Code != step.code || !strings.Contains(said, step.says) {
 			t.Errorf("%s: code %d, want %d with %q:\n%s", step.line, r.Code, step.code, step.says, said)

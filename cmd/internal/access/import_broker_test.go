@@ -12,6 +12,7 @@ import (
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // operator is the administrator among the accounts in testdata.
@@ -22,7 +23,7 @@ var importArguments = []string{"acl", "import", rocketMQ4 + "/conf/plain_acl.yml
 // importedBroker is a running broker that has imported the accounts of a decisionTable and checks requests.
 type importedBroker struct {
 	table       *decisionTable
-	cluster     *commandtest.Cluster
+	cluster     *harness.Cluster
 	addr        string
 	output      string                    // of the import
 	credentials []string                  // flags for the operator
@@ -34,7 +35,7 @@ func startImportedBroker(t *testing.T, table *decisionTable) *importedBroker {
 	b := &importedBroker{table: table, cluster: commandtest.NewCluster(t, 1), clients: map[string]*client.Client{}, stored: map[string]*strings.Replacer{}}
 	b.output = b.cluster.MustClient(importArguments...)
 	b.credentials = []string{"--access-key", operator, "--secret-key-file", writePlain(t, []byte(table.secrets[operator]))}
-	commandtest.MustRun(t, append([]string{"acl", "on", "--yes", "--dir", b.cluster.Dir}, b.credentials...)...)
+	harness.MustRun(t, append([]string{"acl", "on", "--yes", "--dir", b.cluster.Dir}, b.credentials...)...)
 	for account, secret := range table.secrets {
 		c, err := client.New(client.Options{NameServers: []string{b.cluster.Namesrv}, AccessKey: account, SecretKey: secret, Timeout: time.Minute})
 		if err != nil {

@@ -16,20 +16,17 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/dev"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
-func TestMain(m *testing.M) {
-	code := m.Run()
-	commandtest.Clean()
-	os.Exit(code)
-}
+func TestMain(m *testing.M) { harness.Main(m) }
 
 const topic = "orders"
 
 // connect returns a client of a NameServer.
 func connect(t *testing.T, namesrv string) *client.Client {
 	t.Helper()
-	c, err := client.New(client.Options{NameServers: []string{namesrv}, Timeout: commandtest.Patience, Insist: commandtest.Patience})
+	c, err := client.New(client.Options{NameServers: []string{namesrv}, Timeout: harness.Patience, Insist: harness.Patience})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -133,12 +130,12 @@ func clusterFile(t *testing.T, dir string, base int) string {
 // same places, and consumers go on where they were. The leader dies while the copy is made.
 func TestABackupUnderLoad(t *testing.T) {
 	original := commandtest.NewCluster(t, 3)
-	dir := commandtest.DataDir(t)
+	dir := harness.DataDir(t)
 	old, fresh := original.Dir, filepath.Join(dir, "new")
 	original.MustClient("topic", "create", topic, "--queues", "4")
 	c := connect(t, original.Namesrv)
 	l := startLoad(t, c)
-	commandtest.Eventually(t, "messages", func() bool { return len(l.soFar()) > 2000 })
+	harness.Eventually(t, "messages", func() bool { return len(l.soFar()) > 2000 })
 	queue := client.Queue{Topic: topic, Broker: "RaftNode00", ID: 1}
 	c.NewPullConsumer("workers").Pull(t.Context(), client.NewPullRequest(queue, 0)) // makes the group
 	if err := c.CommitOffset(t.Context(), "workers", queue, 77); err != nil {
@@ -148,27 +145,26 @@ func TestABackupUnderLoad(t *testing.T) {
 	want := l.soFar()
 	file := filepath.Join(dir, "group.tar")
 	var wg sync.WaitGroup
-	wg.Go(func() { commandtest.Run(t, "dev", "kill", "leader", "--dir", old) })
-	said := commandtest.Run(t, "backup", "create", file, "--dir", old)
+	wg.Go(func() { harness.Run(t, "dev", "kill", "leader", "--dir", old) })
+	said := harness.Run(t, "backup", "create", file, "--dir", old)
 	wg.Wait()
 	l.end()
 	if said.Code != 0 { // the leader died before anybody had sent the first byte
 		t.Logf("once more after: %s", said.Stderr)
 		commandtest.AwaitLeader(t, old)
-		commandtest.MustRun(t, "backup", "create", file, "--dir", old)
+		harness.MustRun(t, "backup", "create", file, "--dir", old)
 	}
 	var got content
-	if err := json.Unmarshal([]byte(commandtest.MustRun(t, "backup", "verify", file, "-o", "json")), &got); err != nil ||
+	if err := json.Unmarshal([]byte(harness.MustRun(t, "backup", "verify", file, "-o", "json")), &got); err != nil ||
 		got.Group != "RaftNode00" || got.ConsumerGroups == 0 {
 		t.Errorf("verify: %+v, %v", got, err)
 	}
 	refusals(t, dir, file)
 
-	base := commandtest.FreeBase(t)
+	base := harness.FreeBase(t)
 	cluster := clusterFile(t, dir, base)
-	commandtest.MustRun(t, "backup", "restore", file, "-c", cluster, "--data", fresh, "--keep-offsets")
-	defer commandtest.Run(t, "dev", "down", "--dir", fresh)
-	commandtest.MustRun(t, "dev", "up", "--dir", fresh, "-c", cluster)
+	harness.MustRun(t, "backup", "restore", file, "-c", cluster, "--data", fresh, "--keep-offsets")
+	harness.NewCluster(t, fresh, "").Up("-c", cluster)
 	restored := connect(t, fmt.Sprintf("127.0.0.1:%d", base))
 	have := read(t, restored, "Restored")
 	for p, body := range want {
@@ -181,7 +177,7 @@ func TestABackupUnderLoad(t *testing.T) {
 	if at, found, err := restored.CommittedOffset(t.Context(), "workers", queue); err != nil || !found || at != 77 {
 		t.Errorf("the group's offset: %d, %v, %v", at, found, err)
 	}
-	if r := commandtest.Run(t, "backup", "restore", file, "-c", cluster, "--data", fresh); r.Code != 2 || !strings.Contains(r.Stderr, "has data") {
+	if r := harness.Run(t, "backup", "restore", file, "-c", cluster, "--data", fresh); r.Code != 2 || !strings.Contains(r.Stderr, "has data") {
 		t.Errorf("over a running group: %+v", r)
 	}
 }
@@ -200,7 +196,7 @@ func refusals(t *testing.T, dir, file string) {
 		}
 		return name
 	}
-	cluster, data := clusterFile(t, dir, commandtest.FreeBase(t)), filepath.Join(dir, "refused")
+	cluster, data := clusterFile(t, dir, harness.FreeBase(t)), filepath.Join(dir, "refused")
 	taken := filepath.Join(dir, "taken")
 	if err := os.MkdirAll(filepath.Join(taken, "m1", "Restored"), 0o755); err != nil {
 		t.Fatal(err)
@@ -221,7 +217,7 @@ func refusals(t *testing.T, dir, file string) {
 		{"cut", []string{write("cut", whole[:len(whole)/2])}, 3, "cut archive"},
 		{"a directory of another node", []string{file, "--data", taken}, 2, "m1 already has a directory"},
 	} {
-		r := commandtest.Run(t, append([]string{"backup", "restore", "-c", cluster, "--data", data}, tt.args...)...)
+		r := harness.Run(t, append([]string{"backup", "restore", "-c", cluster, "--data", data}, tt.args...)...)
 		if r.Code != tt.code || !strings.Contains(r.Stderr, tt.want) {
 			t.Errorf("%s: %+v", tt.name, r)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/cmd/internal/dev"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 var lastBackupMetric = regexp.MustCompile(`(?m)^raftmq_last_backup_timestamp_seconds\{.*\} (\S+)$`)
@@ -43,35 +44,35 @@ func TestRestoreOfADevClusterInPlace(t *testing.T) {
 	send := func(body string) (r client.SendResult) {
 		c := connect(t, cluster.Namesrv)
 		defer c.Close() // a node that stops waits for its clients
-		commandtest.Eventually(t, "a send succeeds", func() bool {
+		harness.Eventually(t, "a send succeeds", func() bool {
 			r, err = c.NewProducer(client.ProducerOptions{}).Send(t.Context(), &client.Message{Topic: topic, Body: []byte(body)})
 			return err == nil
 		})
 		return r
 	}
 	send("kept")
-	if r := commandtest.Run(t, "backup", "create", filepath.Join(dir, "missing", "x.tar"), "--dir", dir); r.Code != 1 {
+	if r := harness.Run(t, "backup", "create", filepath.Join(dir, "missing", "x.tar"), "--dir", dir); r.Code != 1 {
 		t.Errorf("a backup into a missing directory: %+v", r)
 	}
-	commandtest.MustRun(t, "backup", "create", file, "--dir", dir)
+	harness.MustRun(t, "backup", "create", file, "--dir", dir)
 	lost := send("lost")
 
-	commandtest.MustRun(t, "dev", "down", "--dir", dir)
+	harness.MustRun(t, "dev", "down", "--dir", dir)
 	cluster.Up()
 	for _, node := range d.Config.Nodes() {
-		commandtest.Eventually(t, node+" reports the backup", func() bool { at := lastBackup(d, node); return at != "" && at != "0" })
+		harness.Eventually(t, node+" reports the backup", func() bool { at := lastBackup(d, node); return at != "" && at != "0" })
 	}
-	if events := commandtest.MustRun(t, "events", "--dir", dir); strings.Count(events, "downloaded a backup") != 1 {
+	if events := harness.MustRun(t, "events", "--dir", dir); strings.Count(events, "downloaded a backup") != 1 {
 		t.Errorf("after one failed and one complete backup:\n%s", events)
 	}
 
-	commandtest.MustRun(t, "dev", "down", "--dir", dir)
+	harness.MustRun(t, "dev", "down", "--dir", dir)
 	for _, node := range d.Config.Nodes() {
 		if err := os.RemoveAll(d.Config.MemberDir(node, lost.Queue.Broker)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	commandtest.MustRun(t, "backup", "restore", file, "-c", d.ConfigFile)
+	harness.MustRun(t, "backup", "restore", file, "-c", d.ConfigFile)
 	cluster.Up()
 	send("new")
 	reader := connect(t, cluster.Namesrv)

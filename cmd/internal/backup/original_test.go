@@ -8,23 +8,23 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/internal/nodes/nodefile"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/raftlog"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 func TestARestoreTakesOverOnlyInThePlaceOfAStoppedOriginal(t *testing.T) {
 	cluster := newBucketCluster(t)
-	ln, err := net.Listen("tcp", commandtest.FreeAddress(t))
-	cluster.must(err)
+	ln, err := net.Listen("tcp", harness.FreeAddress(t))
+	harness.Must(t, err)
 	defer ln.Close()
 	o := &restoreCommand{}
 	o.settings.File = cluster.dir + "/cluster.hcl"
 	c, err := o.cluster()
-	cluster.must(err)
-	cluster.must(nodefile.Write(vfs.OS(), c.NodeDir("n0"), nodefile.Identity{Cluster: "own"}))
+	harness.Must(t, err)
+	harness.Must(t, nodefile.Write(vfs.OS(), c.NodeDir("n0"), nodefile.Identity{Cluster: "own"}))
 	cmd, g := &cobra.Command{}, &c.Brokers[0]
 	cmd.SetContext(t.Context())
 	cmd.SetErr(io.Discard)

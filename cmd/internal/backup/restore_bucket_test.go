@@ -24,6 +24,7 @@ import (
 	"github.com/raftmq/raftmq/internal/objectstore/dirstore"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/raftlog"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // bucketCluster is the cluster file of the broker groups g0 and g1 on the nodes n0 and n1, whose tier is a directory.
@@ -37,18 +38,11 @@ type bucketCluster struct {
 }
 
 func newBucketCluster(t *testing.T) *bucketCluster {
-	c := &bucketCluster{t: t, dir: vfs.MemDir(t), base: commandtest.FreeBase(t)}
+	c := &bucketCluster{t: t, dir: vfs.MemDir(t), base: harness.FreeBase(t)}
 	c.objects = filepath.Join(c.dir, "tier", "DefaultCluster")
-	c.must(os.MkdirAll(c.objects, 0o700))
+	harness.Must(c.t, os.MkdirAll(c.objects, 0o700))
 	c.write("")
 	return c
-}
-
-func (c *bucketCluster) must(err error) {
-	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
 }
 
 func (c *bucketCluster) address(port int) string { return fmt.Sprint("127.0.0.1:", c.base+port) }
@@ -65,7 +59,7 @@ func (c *bucketCluster) write(tierLine string) {
 		}
 		text += "}\n"
 	}
-	c.must(os.WriteFile(filepath.Join(c.dir, "cluster.hcl"), []byte(text), 0o600))
+	harness.Must(c.t, os.WriteFile(filepath.Join(c.dir, "cluster.hcl"), []byte(text), 0o600))
 }
 
 // backUp runs a new broker group in virtual time, until it has written a backup. It also writes the tar backup
@@ -115,7 +109,7 @@ func writeTar(ctx context.Context, b *broker.Broker, name string) error {
 
 // files lists the objects whose names contain part.
 func (c *bucketCluster) files(part string) (all []string) {
-	c.must(filepath.WalkDir(c.objects, func(name string, d fs.DirEntry, err error) error {
+	harness.Must(c.t, filepath.WalkDir(c.objects, func(name string, d fs.DirEntry, err error) error {
 		if err == nil && !d.IsDir() && strings.Contains(filepath.ToSlash(name), part) {
 			all = append(all, name)
 		}
@@ -125,7 +119,7 @@ func (c *bucketCluster) files(part string) (all []string) {
 }
 
 // restore runs the command, and checks its exit code and that its output contains each of want.
-func (c *bucketCluster) restore(flags string, code int, want ...string) commandtest.Result {
+func (c *bucketCluster) restore(flags string, code int, want ...string) harness.Result {
 	c.t.Helper()
 	r := commandtest.Family(New).Run(c.t, nil, append([]string{"backup", "restore", "-c", filepath.Join(c.dir, "cluster.hcl")}, strings.Fields(flags)...)...)
 	if r.Code != code || slices.ContainsFunc(want, func(text string) bool { return !strings.Contains(r.Stdout+r.Stderr, text) }) {
@@ -134,7 +128,7 @@ func (c *bucketCluster) restore(flags string, code int, want ...string) commandt
 	return r
 }
 
-func (c *bucketCluster) wipe() { c.must(os.RemoveAll(filepath.Join(c.dir, "data"))) }
+func (c *bucketCluster) wipe() { harness.Must(c.t, os.RemoveAll(filepath.Join(c.dir, "data"))) }
 
 func TestRestoreFromBucket(t *testing.T) {
 	c := newBucketCluster(t)
@@ -156,14 +150,14 @@ func TestRestoreFromBucket(t *testing.T) {
 	chunks := c.files("/log/")
 	chunk := chunks[len(chunks)-1] // the newest of g1; an older one may end before the snapshot
 	intact, err := os.ReadFile(chunk)
-	c.must(err)
-	c.must(os.WriteFile(chunk, intact[:len(intact)-1], 0o600))
+	harness.Must(c.t, err)
+	harness.Must(c.t, os.WriteFile(chunk, intact[:len(intact)-1], 0o600))
 	c.restore("--from-bucket", 3, "restored g0 up to 2000-01-01T00:00:", filepath.Base(chunk), "damaged", "--skip-damaged", "run the command again")
-	c.must(os.WriteFile(chunk, intact, 0o600))
+	harness.Must(c.t, os.WriteFile(chunk, intact, 0o600))
 	c.restore("--from-bucket --keep-offsets", 2, "other flags")
 	c.restore("--from-bucket", 0, "already restored g0", "\nrestored g1", "as owner 2", "start all nodes of g1")
 	var results bucketResults
-	c.must(json.Unmarshal([]byte(c.restore("--from-bucket -o json", 0).Stdout), &results))
+	harness.Must(c.t, json.Unmarshal([]byte(c.restore("--from-bucket -o json", 0).Stdout), &results))
 	if len(results.Restored) != 2 || results.Restored[1].Owner != 2 || results.Restored[1].LastAppended.IsZero() {
 		t.Fatalf("%+v", results)
 	}
@@ -215,7 +209,7 @@ func TestReadOnlyRestore(t *testing.T) {
 	c.nameServer = 0
 	c.write("rehearsal = true")
 	ln, err := net.Listen("tcp", c.address(0))
-	c.must(err)
+	harness.Must(c.t, err)
 	var accepting sync.WaitGroup
 	defer accepting.Wait()
 	defer ln.Close()

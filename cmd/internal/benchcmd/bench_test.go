@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 func TestRocketMQOptions(t *testing.T) {
@@ -42,5 +42,5 @@ func TestAFaultCommandMayLeaveAProcessBehind(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "go"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	commandtest.Eventually(t, "the process goes on", func() bool { _, err := os.Stat(filepath.Join(dir, "alive")); return err == nil })
+	harness.Eventually(t, "the process goes on", func() bool { _, err := os.Stat(filepath.Join(dir, "alive")); return err == nil })
 }

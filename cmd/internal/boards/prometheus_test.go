@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -23,55 +22,44 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/raftmq/raftmq/client"
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/remoting/message"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
-func TestMain(m *testing.M) {
-	code := m.Run()
-	commandtest.Clean()
-	os.Exit(code)
-}
+func TestMain(m *testing.M) { harness.Main(m) }
 
 // TestQueriesAreAnswered has a real Prometheus scrape a real broker with a NameServer, while a consumer group works and
 // gives up a message. Each query of the dashboard has data in the end, and each rule is evaluated without an error.
 func TestQueriesAreAnswered(t *testing.T) {
-	prometheus, dir, base := tool(t, "prometheus"), commandtest.DataDir(t), commandtest.FreeBase(t)
-	at := func(port int) string { return fmt.Sprintf("127.0.0.1:%d", base+port) }
-	port := func(port int) string { return strconv.Itoa(base + port) }
-	server := exec.Command(commandtest.Program(t), "server", "--data", filepath.Join(dir, "data"), "--namesrv-port", port(0),
-		"--port", port(4), "--raft-port", port(5), "--admin-port", port(6), "--grpc-port", port(8))
-	commandtest.MustRun(t, "config", "init", filepath.Join(dir, "cluster.hcl"), "--hosts", "127.0.0.1", "--tls")
-	server.Env = append(os.Environ(), "RAFTMQ_TIER_DIRECTORY="+dir, "RAFTMQ_TIER_PREFIX=tier",
+	prometheus, dir, web := tool(t, "prometheus"), harness.DataDir(t), harness.FreeAddress(t)
+	harness.MustRun(t, "config", "init", filepath.Join(dir, "cluster.hcl"), "--hosts", "127.0.0.1", "--tls")
+	harness.Must(t, os.Mkdir(filepath.Join(dir, "tier"), 0o700))
+	server := harness.StartServer(t, "RAFTMQ_TIER_DIRECTORY="+dir, "RAFTMQ_TIER_PREFIX=tier",
 		"RAFTMQ_TLS_CERT_FILE="+filepath.Join(dir, "tls", "n0.pem"), "RAFTMQ_TLS_KEY_FILE="+filepath.Join(dir, "tls", "n0.key"),
 		"RAFTMQ_TLS_CA_FILE="+filepath.Join(dir, "tls", "ca.pem"))
-	if err := os.Mkdir(filepath.Join(dir, "tier"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	launch(t, server)
 
 	for name, text := range map[string]string{
 		"rules.yaml": written(t, writeRules),
 		"prometheus.yaml": fmt.Sprintf("global: {scrape_interval: 1s, evaluation_interval: 1s}\nrule_files: [rules.yaml]\nscrape_configs:\n- job_name: raftmq\n  static_configs: [{targets: [%q]}]\n",
-			at(6)),
+			server.Admin),
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	launch(t, exec.Command(prometheus, "--config.file", filepath.Join(dir, "prometheus.yaml"),
-		"--storage.tsdb.path", filepath.Join(dir, "tsdb"), "--web.listen-address", at(7)))
+	harness.Start(t, exec.Command(prometheus, "--config.file", filepath.Join(dir, "prometheus.yaml"),
+		"--storage.tsdb.path", filepath.Join(dir, "tsdb"), "--web.listen-address", web))
 
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
-	go work(ctx, t, at(0))
-	go askForRoutes(ctx, t, at(8))
-	commandtest.Eventually(t, "a backup is taken", func() bool { return commandtest.Run(t, "backup", "create", dir, "--admin", at(6)).Code == 0 })
-	go disagree(ctx, t, at(0))
-	go exceedQuota(ctx, t, at(0))
-	commandtest.Eventually(t, "a quota is set", func() bool {
-		return commandtest.Run(t, "quota", "set", "Topic:limited", "--send-messages", "10", "-n", at(0)).Code == 0
+	go work(ctx, t, server.Namesrv)
+	go askForRoutes(ctx, t, server.GRPC)
+	harness.Eventually(t, "a backup is taken", func() bool { return harness.Run(t, "backup", "create", dir, "--admin", server.Admin).Code == 0 })
+	go disagree(ctx, t, server.Namesrv)
+	go exceedQuota(ctx, t, server.Namesrv)
+	harness.Eventually(t, "a quota is set", func() bool {
+		return harness.Run(t, "quota", "set", "Topic:limited", "--send-messages", "10", "-n", server.Namesrv).Code == 0
 	})
 
 	open := map[string]error{}
@@ -87,7 +75,7 @@ func TestQueriesAreAnswered(t *testing.T) {
 	maps.DeleteFunc(open, func(expr string, _ error) bool { return strings.Contains(expr, "raftmq_standby_") })
 	if wait.Until(ctx, func() bool {
 		for expr := range open {
-			if open[expr] = answered(ctx, at(7), expr); open[expr] == nil {
+			if open[expr] = answered(ctx, web, expr); open[expr] == nil {
 				delete(open, expr)
 			}
 		}
@@ -98,26 +86,10 @@ func TestQueriesAreAnswered(t *testing.T) {
 		}
 	}
 	// Prometheus evaluates the rules on a schedule of its own, so the alert can be later than the data.
-	commandtest.Eventually(t, "RaftmqDeadLetters fires", func() bool {
-		return answered(ctx, at(7), `ALERTS{alertname="RaftmqDeadLetters",alertstate="firing"}`) == nil
+	harness.Eventually(t, "RaftmqDeadLetters fires", func() bool {
+		return answered(ctx, web, `ALERTS{alertname="RaftmqDeadLetters",alertstate="firing"}`) == nil
 	})
-	checkRules(t, at(7))
-}
-
-// launch starts a program that ends with the test.
-func launch(t *testing.T, cmd *exec.Cmd) {
-	t.Helper()
-	var said strings.Builder
-	cmd.Stderr = &said
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = cmd.Process.Signal(syscall.SIGINT)
-		if err := cmd.Wait(); err != nil && t.Failed() {
-			t.Logf("%s: %v\n%s", filepath.Base(cmd.Path), err, said.String())
-		}
-	})
+	checkRules(t, web)
 }
 
 // exceedQuota sends bursts to the topic "limited" until ctx ends. With a quota of ten messages a second, some of each

@@ -8,14 +8,14 @@ import (
 	"testing"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/console"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // TestMembersThatDoNotAnswerAreShown: n1 is dead, and n3 was added, so that the cluster file of the leader does not say
 // where its admin port is.
 func TestMembersThatDoNotAnswerAreShown(t *testing.T) {
-	silent := commandtest.FreeAddress(t)
+	silent := harness.FreeAddress(t)
 	var address string
 	leader := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/v1/cluster" {

@@ -1,16 +1,14 @@
 package cli
 
 import (
-	"bufio"
-	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 func TestBenchmarksLeaveNothingBehind(t *testing.T) {
@@ -20,7 +18,7 @@ func TestBenchmarksLeaveNothingBehind(t *testing.T) {
 	c.MustClient("group", "create", "raftmq-benchmark")
 	wantOnlyTheUsers := func(t *testing.T) {
 		t.Helper()
-		commandtest.Eventually(t, "only the user's topic and consumer group are left", func() bool {
+		harness.Eventually(t, "only the user's topic and consumer group are left", func() bool {
 			names := c.MustClient("topic", "list") + c.MustClient("group", "list")
 			return strings.Count(names, "raftmq-bench") == 2 && strings.Contains(names, "-results") && strings.Contains(names, "benchmark")
 		})
@@ -66,21 +64,11 @@ func TestBenchmarksLeaveNothingBehind(t *testing.T) {
 		c.MustClient("topic", "delete", "raftmq-bench", "--yes")
 	})
 	t.Run("an interrupted comparison", func(t *testing.T) {
-		cmd := exec.CommandContext(t.Context(), commandtest.Program(t), "bench", "versus", c.Namesrv, c.Dir, "--duration", "1s", "--size", "24",
-			"--timeout", "1m", "--out", filepath.Join(t.TempDir(), "report.html"))
-		progress, err := cmd.StderrPipe()
-		if err == nil {
-			err = cmd.Start()
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		for lines := bufio.NewScanner(progress); lines.Scan() && !strings.Contains(lines.Text(), "msg/s"); {
-			t.Log(lines.Text())
-		}
-		cmd.Process.Signal(os.Interrupt)
-		if rest, _ := io.ReadAll(progress); cmd.Wait() == nil || !strings.Contains(string(rest), "interrupted before") {
-			t.Errorf("got %s", rest)
+		versus := harness.Start(t, harness.Command(t, "bench", "versus", c.Namesrv, c.Dir, "--duration", "1s", "--size", "24",
+			"--timeout", "1m", "--out", filepath.Join(t.TempDir(), "report.html")))
+		versus.AwaitOutput("msg/s")
+		if versus.Stop(os.Interrupt) == nil || !strings.Contains(versus.Output(), "interrupted before") {
+			t.Errorf("got %s", versus.Output())
 		}
 		wantOnlyTheUsers(t)
 	})

@@ -1,11 +1,9 @@
 package cli
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/json"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -14,6 +12,7 @@ import (
 	"github.com/raftmq/raftmq/bench"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 func TestBenchUsageErrors(t *testing.T) {
@@ -55,7 +54,7 @@ func TestBenchUsageErrors(t *testing.T) {
 }
 
 func TestBenchWithoutAClusterSaysWhatItAsked(t *testing.T) {
-	nobody := commandtest.FreeAddress(t)
+	nobody := harness.FreeAddress(t)
 	r := raftmq(t, []string{"NAMESRV_ADDR=" + nobody}, "bench", "produce", "--duration", "1s")
 	if r.Code != command.ExitFailed || !strings.Contains(r.Stderr, nobody+" (NAMESRV_ADDR)") || r.Stdout != "" {
 		t.Errorf("got %+v", r)
@@ -73,7 +72,7 @@ func TestBenchAgainstACluster(t *testing.T) {
 	// The counts below are exact only if no request times out.
 	run := func(t *testing.T, kind string, args ...string) string {
 		t.Helper()
-		return commandtest.MustRun(t, append([]string{"bench", kind, "-n", namesrv, "--timeout", "1m"}, args...)...)
+		return harness.MustRun(t, append([]string{"bench", kind, "-n", namesrv, "--timeout", "1m"}, args...)...)
 	}
 
 	t.Run("sweep", func(t *testing.T) {
@@ -105,27 +104,27 @@ func TestBenchAgainstACluster(t *testing.T) {
 	})
 	t.Run("receive", func(t *testing.T) {
 		var nodes struct{ Nodes []struct{ GRPC string } }
-		if err := json.Unmarshal([]byte(commandtest.MustRun(t, "dev", "status", "--dir", dir, "-o", "json")), &nodes); err != nil || len(nodes.Nodes) != 3 {
+		if err := json.Unmarshal([]byte(harness.MustRun(t, "dev", "status", "--dir", dir, "-o", "json")), &nodes); err != nil || len(nodes.Nodes) != 3 {
 			t.Fatalf("%+v, %v", nodes, err)
 		}
 		r := reportOf(t, run(t, "receive", "--endpoint", nodes.Nodes[1].GRPC, "-w", "8", "--warmup", "0s", "--duration", "500ms", "-o", "json")).Runs[0]
 		if c := r.Checks; c.Acked == 0 || c.Found != c.Acked || c.Broken() || r.Streams[1].Messages != c.Found || r.Streams[2].Messages != c.Found {
 			t.Errorf("checks %+v, streams %+v", c, r.Streams)
 		}
-		if r := commandtest.Run(t, "bench", "receive", "-n", namesrv, "--endpoint", "nowhere"); r.Code != command.ExitUsage || !strings.Contains(r.Stderr, "use HOST:PORT") {
+		if r := harness.Run(t, "bench", "receive", "-n", namesrv, "--endpoint", "nowhere"); r.Code != command.ExitUsage || !strings.Contains(r.Stderr, "use HOST:PORT") {
 			t.Errorf("got %+v", r)
 		}
 	})
 	t.Run("interrupt", func(t *testing.T) { benchIsInterrupted(t, namesrv) })
 	t.Run("a fault that cannot be made", func(t *testing.T) {
-		r := commandtest.Run(t, "bench", "failover", "-n", namesrv, "--rate", "50", "--at", "100ms", "--duration", "1s", "--fault-command", "false")
+		r := harness.Run(t, "bench", "failover", "-n", namesrv, "--rate", "50", "--at", "100ms", "--duration", "1s", "--fault-command", "false")
 		if r.Code != command.ExitFailed || !strings.Contains(r.Stderr, `the fault "false" was not injected: exit status 1`) || !strings.Contains(r.Stdout, "lost 0") {
 			t.Errorf("got %+v", r)
 		}
 	})
 	t.Run("failover", func(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "report")
-		out := commandtest.MustRun(t, "bench", "failover", "--dir", dir, "--rate", "200", "--at", "1s", "--heal-after", "2s", "--duration", "5s", "--out", file+".json", "--out", file+".html")
+		out := harness.MustRun(t, "bench", "failover", "--dir", dir, "--rate", "200", "--at", "1s", "--heal-after", "2s", "--duration", "5s", "--out", file+".json", "--out", file+".html")
 		b, err := os.ReadFile(file + ".json")
 		if err != nil {
 			t.Fatal(err)
@@ -139,10 +138,10 @@ func TestBenchAgainstACluster(t *testing.T) {
 		if err != nil || !bytes.Contains(page, []byte("kill leader")) || bytes.Contains(page, []byte("<script")) {
 			t.Errorf("page of %d bytes, %v", len(page), err)
 		}
-		if c := commandtest.Run(t, "bench", "compare", file+".json", file+".json", "--fail-if", "p99>+10%"); c.Code != 0 {
+		if c := harness.Run(t, "bench", "compare", file+".json", file+".json", "--fail-if", "p99>+10%"); c.Code != 0 {
 			t.Errorf("compared with itself: %+v", c)
 		}
-		if c := commandtest.Run(t, "bench", "compare", file+".json", file+".json", "--fail-if", "p99>1us"); c.Code != command.ExitFailed || !strings.Contains(c.Stderr, "p99>1us") {
+		if c := harness.Run(t, "bench", "compare", file+".json", file+".json", "--fail-if", "p99>1us"); c.Code != command.ExitFailed || !strings.Contains(c.Stderr, "p99>1us") {
 			t.Errorf("a condition that is met: %+v", c)
 		}
 	})
@@ -159,28 +158,15 @@ func reportOf(t *testing.T, text string) *bench.Report {
 
 // benchIsInterrupted shows that an interrupt ends a run early, and that its result is printed all the same.
 func benchIsInterrupted(t *testing.T, namesrv string) {
-	cmd := exec.CommandContext(t.Context(), commandtest.Program(t), "bench", "produce", "-n", namesrv, "--duration", "60s", "--warmup", "0s", "--step", "100ms", "--interval", "100ms", "-o", "json")
+	cmd := harness.Command(t, "bench", "produce", "-n", namesrv, "--duration", "60s", "--warmup", "0s", "--step", "100ms", "--interval", "100ms", "-o", "json")
 	var stdout bytes.Buffer
 	cmd.Stdout = &stdout
-	progress, err := cmd.StderrPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	lines := bufio.NewReader(progress)
-	for line := ""; !strings.Contains(line, " msg/s") || strings.Contains(line, " 0 msg/s"); { // until a message is acknowledged
-		if line, err = lines.ReadString('\n'); err != nil {
-			t.Fatal(err)
-		}
-	}
-	cmd.Process.Signal(syscall.SIGINT)
-	var rest bytes.Buffer
-	rest.ReadFrom(lines)
-	if err := cmd.Wait(); err != nil {
-		t.Fatalf("%v\n%s", err, rest.String())
-	}
+	run := harness.Start(t, cmd)
+	harness.Eventually(t, "a message is acknowledged", func() bool {
+		progress := run.Output()
+		return strings.Count(progress, " msg/s") > strings.Count(progress, " 0 msg/s")
+	})
+	harness.Must(t, run.Stop(syscall.SIGINT))
 	var r bench.Report
 	if err := json.Unmarshal(stdout.Bytes(), &r); err != nil || !r.Runs[0].Interrupted || r.Runs[0].Main().Messages == 0 || r.Runs[0].Main().Seconds > 30 {
 		t.Errorf("%v: %s", err, stdout.String())

@@ -1,28 +1,25 @@
 package cli
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/cmd/internal/dev"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 func statusOf(t *testing.T, dir string) dev.Status {
 	t.Helper()
 	var s dev.Status
-	if err := json.Unmarshal([]byte(commandtest.MustRun(t, "dev", "status", "-o", "json", "--dir", dir)), &s); err != nil {
+	if err := json.Unmarshal([]byte(harness.MustRun(t, "dev", "status", "-o", "json", "--dir", dir)), &s); err != nil {
 		t.Fatal(err)
 	}
 	return s
@@ -45,66 +42,66 @@ func TestClusterOutlivesItsLeader(t *testing.T) {
 	if namesrv = strings.TrimSpace(namesrv); !found {
 		t.Fatalf("dev up printed\n%s", up)
 	}
-	commandtest.Eventually(t, "one leads and two follow", func() bool { r := roles(statusOf(t, dir)); return r["leader"] == 1 && r["follower"] == 2 })
-	commandtest.MustRun(t, "topic", "create", "orders", "--queues", "4", "-n", namesrv)
-	commandtest.MustRun(t, "topic", "produce", "orders", "-m", "before", "-n", namesrv)
+	harness.Eventually(t, "one leads and two follow", func() bool { r := roles(statusOf(t, dir)); return r["leader"] == 1 && r["follower"] == 2 })
+	harness.MustRun(t, "topic", "create", "orders", "--queues", "4", "-n", namesrv)
+	harness.MustRun(t, "topic", "produce", "orders", "-m", "before", "-n", namesrv)
 
-	commandtest.MustRun(t, "topic", "create", "short", "-n", namesrv)
-	commandtest.MustRun(t, "topic", "delete", "short", "--yes", "-n", namesrv)
-	if r := commandtest.Run(t, "topic", "delete", "short", "--yes", "-n", namesrv); r.Code != command.ExitFailed || !strings.Contains(r.Stderr, "there is no topic short") {
+	harness.MustRun(t, "topic", "create", "short", "-n", namesrv)
+	harness.MustRun(t, "topic", "delete", "short", "--yes", "-n", namesrv)
+	if r := harness.Run(t, "topic", "delete", "short", "--yes", "-n", namesrv); r.Code != command.ExitFailed || !strings.Contains(r.Stderr, "there is no topic short") {
 		t.Errorf("delete of a topic that is not there: %+v", r)
 	}
 
-	killed := strings.Fields(commandtest.MustRun(t, "dev", "kill", "leader", "--dir", dir))[0]
-	commandtest.MustRun(t, "topic", "produce", "orders", "-m", "after", "-n", namesrv)
-	commandtest.Eventually(t, "one is dead and another leads", func() bool { r := roles(statusOf(t, dir)); return r["dead"] == 1 && r["leader"] == 1 })
-	out := commandtest.MustRun(t, "topic", "consume", "orders", "--from", "first", "--count", "2", "--timeout", "20s", "-n", namesrv)
+	killed := strings.Fields(harness.MustRun(t, "dev", "kill", "leader", "--dir", dir))[0]
+	harness.MustRun(t, "topic", "produce", "orders", "-m", "after", "-n", namesrv)
+	harness.Eventually(t, "one is dead and another leads", func() bool { r := roles(statusOf(t, dir)); return r["dead"] == 1 && r["leader"] == 1 })
+	out := harness.MustRun(t, "topic", "consume", "orders", "--from", "first", "--count", "2", "--timeout", "20s", "-n", namesrv)
 	if !strings.Contains(out, "before\n") || !strings.Contains(out, "after\n") {
 		t.Errorf("consumed %q", out)
 	}
-	if r := commandtest.Run(t, "cluster", "status", "--dir", dir); r.Code != command.ExitUnhealthy {
+	if r := harness.Run(t, "cluster", "status", "--dir", dir); r.Code != command.ExitUnhealthy {
 		t.Errorf("cluster status with a dead node: %+v", r)
 	}
 
-	commandtest.MustRun(t, "dev", "start", killed, "--dir", dir)
-	crashed := strings.Fields(commandtest.MustRun(t, "dev", "crash", "leader", "--dir", dir))[0]
-	commandtest.MustRun(t, "topic", "produce", "orders", "-m", "after "+crashed, "-n", namesrv)
-	commandtest.Eventually(t, "all serve again", func() bool { return commandtest.Run(t, "cluster", "status", "--dir", dir).Code == 0 })
+	harness.MustRun(t, "dev", "start", killed, "--dir", dir)
+	crashed := strings.Fields(harness.MustRun(t, "dev", "crash", "leader", "--dir", dir))[0]
+	harness.MustRun(t, "topic", "produce", "orders", "-m", "after "+crashed, "-n", namesrv)
+	harness.Eventually(t, "all serve again", func() bool { return harness.Run(t, "cluster", "status", "--dir", dir).Code == 0 })
 
 	follower := "n1" // not the first node, which is named where nobody leads
 	if commandtest.AwaitLeader(t, dir) == follower {
 		follower = "n2"
 	}
-	commandtest.MustRun(t, "dev", "kill", follower, "--signal", "STOP", "--dir", dir)
-	if r := commandtest.Run(t, "dev", "up", "--dir", dir, "--timeout", "3s"); r.Code != command.ExitFailed || !strings.Contains(r.Stderr, "not ready in time: "+follower) {
+	harness.MustRun(t, "dev", "kill", follower, "--signal", "STOP", "--dir", dir)
+	if r := harness.Run(t, "dev", "up", "--dir", dir, "--timeout", "3s"); r.Code != command.ExitFailed || !strings.Contains(r.Stderr, "not ready in time: "+follower) {
 		t.Errorf("up with %s frozen: %+v", follower, r)
 	}
-	commandtest.MustRun(t, "dev", "kill", follower, "--signal", "CONT", "--dir", dir)
-	commandtest.Eventually(t, "all serve once more", func() bool { return commandtest.Run(t, "cluster", "status", "--dir", dir).Code == 0 })
+	harness.MustRun(t, "dev", "kill", follower, "--signal", "CONT", "--dir", dir)
+	harness.Eventually(t, "all serve once more", func() bool { return harness.Run(t, "cluster", "status", "--dir", dir).Code == 0 })
 
 	replaceWiped(t, dir)
 	leader := commandtest.AwaitLeader(t, dir)
-	commandtest.MustRun(t, "raft", "transfer-leader", "--dir", dir)
-	commandtest.Eventually(t, "another leads", func() bool { l := leaderOf(statusOf(t, dir)); return l != "" && l != leader })
-	commandtest.MustRun(t, "raft", "boundary", "--dir", dir)
-	if r := commandtest.Run(t, "debug", "verify", statusOf(t, dir).Nodes[0].Dir); r.Code != command.ExitFailed || !strings.Contains(r.Stdout, "not verified: the member is running") || strings.Contains(r.Stderr, "rejoin") {
+	harness.MustRun(t, "raft", "transfer-leader", "--dir", dir)
+	harness.Eventually(t, "another leads", func() bool { l := leaderOf(statusOf(t, dir)); return l != "" && l != leader })
+	harness.MustRun(t, "raft", "boundary", "--dir", dir)
+	if r := harness.Run(t, "debug", "verify", statusOf(t, dir).Nodes[0].Dir); r.Code != command.ExitFailed || !strings.Contains(r.Stdout, "not verified: the member is running") || strings.Contains(r.Stderr, "rejoin") {
 		t.Errorf("verify of a running member: %+v", r)
 	}
 	mend := breakFile(t, filepath.Join(dir, dev.ClusterFile))
-	commandtest.MustRun(t, "dev", "down", "--dir", dir)
+	harness.MustRun(t, "dev", "down", "--dir", dir)
 	mend()
 	for _, n := range statusOf(t, dir).Nodes {
-		if out := commandtest.MustRun(t, "debug", "verify", n.Dir); !strings.Contains(out, n.Dir+": ok") {
+		if out := harness.MustRun(t, "debug", "verify", n.Dir); !strings.Contains(out, n.Dir+": ok") {
 			t.Errorf("verify %s: %s", n.ID, out)
 		}
 	}
 
 	c.Up()
-	out = commandtest.MustRun(t, "topic", "consume", "orders", "--from", "first", "--count", "3", "--timeout", "20s", "-n", namesrv)
+	out = harness.MustRun(t, "topic", "consume", "orders", "--from", "first", "--count", "3", "--timeout", "20s", "-n", namesrv)
 	if strings.Count(out, "\n") != 3 {
 		t.Errorf("after a restart: %q", out)
 	}
-	commandtest.MustRun(t, "dev", "down", "--wipe", "--dir", dir)
+	harness.MustRun(t, "dev", "down", "--wipe", "--dir", dir)
 }
 
 // breakFile makes a cluster file unreadable until mend.
@@ -126,7 +123,7 @@ func breakFile(t *testing.T, file string) (mend func()) {
 // replaceWiped empties the directory of a follower, which is refused under its old identity and comes back as a new instance.
 func replaceWiped(t *testing.T, dir string) {
 	t.Helper()
-	id := strings.Fields(commandtest.MustRun(t, "dev", "kill", "follower", "--dir", dir))[0]
+	id := strings.Fields(harness.MustRun(t, "dev", "kill", "follower", "--dir", dir))[0]
 	var old, raft string
 	for _, row := range peersOf(t, dir) {
 		if row.Node == id {
@@ -136,10 +133,10 @@ func replaceWiped(t *testing.T, dir string) {
 	if err := os.RemoveAll(filepath.Join(dir, id)); err != nil {
 		t.Fatal(err)
 	}
-	commandtest.MustRun(t, "dev", "start", id, "--dir", dir)
+	harness.MustRun(t, "dev", "start", id, "--dir", dir)
 	// These commands succeed however far the automatic repair has got.
-	commandtest.MustRun(t, "raft", "add-peer", id, raft, "--dir", dir)
-	commandtest.MustRun(t, "raft", "remove-peer", old, "--dir", dir)
+	harness.MustRun(t, "raft", "add-peer", id, raft, "--dir", dir)
+	harness.MustRun(t, "raft", "remove-peer", old, "--dir", dir)
 	rows := reachablePeersOf(t, dir)
 	for _, row := range rows {
 		if row.ID == old || !row.Voter {
@@ -165,7 +162,7 @@ func peersOf(t *testing.T, dir string) []peerRow {
 	t.Helper()
 	commandtest.AwaitLeader(t, dir)
 	var rows []peerRow
-	if err := json.Unmarshal([]byte(commandtest.MustRun(t, "raft", "list-peers", "-o", "json", "--dir", dir)), &rows); err != nil {
+	if err := json.Unmarshal([]byte(harness.MustRun(t, "raft", "list-peers", "-o", "json", "--dir", dir)), &rows); err != nil {
 		t.Fatal(err)
 	}
 	return rows
@@ -174,7 +171,7 @@ func peersOf(t *testing.T, dir string) []peerRow {
 // reachablePeersOf waits until every member answers. One look shows a member as unreachable if it takes over two seconds.
 func reachablePeersOf(t *testing.T, dir string) (rows []peerRow) {
 	t.Helper()
-	commandtest.Eventually(t, "every member answers", func() bool {
+	harness.Eventually(t, "every member answers", func() bool {
 		rows = peersOf(t, dir)
 		return !slices.ContainsFunc(rows, func(row peerRow) bool { return row.State == "unreachable" })
 	})
@@ -191,68 +188,34 @@ func leaderOf(s dev.Status) string {
 	return id
 }
 
-// keepLogs shows the end of every log of a test that failed.
-func keepLogs(t *testing.T, dir string) {
-	if !t.Failed() {
-		return
-	}
-	logs, _ := filepath.Glob(filepath.Join(dir, "log", "*.log"))
-	for _, file := range logs {
-		d := dev.Directory{Dir: dir}
-		t.Logf("%s:\n%s", file, d.LogTail(strings.TrimSuffix(filepath.Base(file), ".log")))
-	}
-}
-
 // TestServerIsReadyInSeconds runs raftmq server as its users do.
 func TestServerIsReadyInSeconds(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a process")
 	}
-	cmd, data, port := startServer(t)
-	namesrv := "127.0.0.1:" + port(0)
-	commandtest.MustRun(t, "topic", "produce", "TopicTest", "-m", "hello", "-n", namesrv)
-	consumed := commandtest.MustRun(t, "topic", "consume", "TopicTest", "--from", "first", "--count", "1", "--timeout", "20s", "-n", namesrv)
+	server := startServer(t)
+	data, namesrv := server.Data, server.Namesrv
+	harness.MustRun(t, "topic", "produce", "TopicTest", "-m", "hello", "-n", namesrv)
+	consumed := harness.MustRun(t, "topic", "consume", "TopicTest", "--from", "first", "--count", "1", "--timeout", "20s", "-n", namesrv)
 	if !strings.Contains(consumed, "hello") {
 		t.Errorf("consumed %q", consumed)
 	}
-	if r := commandtest.Run(t, "cluster", "status", "--admin", "127.0.0.1:"+port(6)); r.Code != 0 {
+	if r := harness.Run(t, "cluster", "status", "--admin", server.Admin); r.Code != 0 {
 		t.Errorf("cluster status: %+v", r)
 	}
-	cmd.Process.Signal(syscall.SIGTERM)
-	if err := cmd.Wait(); err != nil {
+	if err := server.Stop(syscall.SIGTERM); err != nil {
 		t.Errorf("after SIGTERM: %v", err)
 	}
-	commandtest.MustRun(t, "debug", "verify", data)
+	harness.MustRun(t, "debug", "verify", data)
 	damage(t, filepath.Join(data, "n0", "RaftNode00", commitlogDir), "hello")
-	if r := commandtest.Run(t, "debug", "verify", data); r.Code != command.ExitUnhealthy || !strings.Contains(r.Stdout, "WRONG: ") {
+	if r := harness.Run(t, "debug", "verify", data); r.Code != command.ExitUnhealthy || !strings.Contains(r.Stdout, "WRONG: ") {
 		t.Errorf("verify of a damaged member: %+v", r)
 	}
 }
 
-// startServer runs raftmq server with its data in data; port(0) is the NameServer's, port(6) the admin port.
-func startServer(t *testing.T) (cmd *exec.Cmd, data string, port func(int) string) {
-	t.Helper()
-	base := commandtest.FreeBase(t)
-	port = func(i int) string { return fmt.Sprint(base + i) }
-	data = commandtest.DataDir(t)
-	cmd = exec.Command(os.Args[0], "server", "--data", data, "--namesrv-port", port(0), "--port", port(4), "--raft-port", port(5), "--admin-port", port(6))
-	cmd.Env = append(os.Environ(), roleVariable+"=raftmq", "NAMESRV_ADDR=127.0.0.1:1") // what a user may have set changes nothing
-	cmd.Stderr = os.Stderr
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	started := time.Now()
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { cmd.Process.Kill(); cmd.Wait() })
-	line, err := bufio.NewReader(out).ReadString('\n')
-	if err != nil || line != "raftmq is ready.\n" {
-		t.Fatalf("it says %q, %v", line, err)
-	}
-	t.Logf("ready after %v", time.Since(started))
-	return cmd, data, port
+// startServer runs raftmq server. What a user may have set in NAMESRV_ADDR changes nothing.
+func startServer(t *testing.T) harness.Server {
+	return harness.StartServer(t, "NAMESRV_ADDR=127.0.0.1:1")
 }
 
 // damage flips a bit of text in the segments of dir.

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 func TestEveryCommandHasHelpWithAnExample(t *testing.T) {
@@ -109,7 +109,7 @@ func TestNodesAndWordsAreCompleted(t *testing.T) {
 		{"leader\nfollower\nnamesrv\nn0\nn1\nn2\n:4\n", []string{"dev", "kill", "--dir", dir, ""}},
 		{":4\n", []string{"dev", "kill", "--dir", dir, "n1", ""}},
 		{":4\n", []string{"dev", "start", "--dir", dir + "/none", ""}},
-		{":4\n", []string{"topic", "produce", "-n", commandtest.FreeAddress(t), ""}},
+		{":4\n", []string{"topic", "produce", "-n", harness.FreeAddress(t), ""}},
 		{"first\nlast\n:4\n", []string{"topic", "consume", "orders", "--from", ""}},
 	} {
 		if r := raftmq(t, nil, append([]string{"__complete"}, tt.args...)...); r.Code != 0 || r.Stdout != tt.want {
@@ -119,7 +119,7 @@ func TestNodesAndWordsAreCompleted(t *testing.T) {
 }
 
 func TestNoAdminPortAnswers(t *testing.T) {
-	address := commandtest.FreeAddress(t)
+	address := harness.FreeAddress(t)
 	r := raftmq(t, nil, "raft", "list-peers", "--admin", address)
 	if r.Code != command.ExitFailed || !strings.Contains(r.Stderr, address) || !strings.Contains(r.Stderr, "--admin HOST:PORT") {
 		t.Errorf("got %+v", r)
@@ -129,7 +129,7 @@ func TestNoAdminPortAnswers(t *testing.T) {
 // TestConsumersNeedANameServer: with --group the command waited for the topic without a word.
 func TestConsumersNeedANameServer(t *testing.T) {
 	for _, group := range []string{"", "billing"} {
-		r := raftmq(t, nil, "topic", "consume", "orders", "-n", commandtest.FreeAddress(t), "--timeout", "2s", "--group", group)
+		r := raftmq(t, nil, "topic", "consume", "orders", "-n", harness.FreeAddress(t), "--timeout", "2s", "--group", group)
 		if r.Code != command.ExitFailed || !strings.Contains(r.Stderr, "no NameServer answered") {
 			t.Errorf("group %q: %+v", group, r)
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // leavesByPath returns the commands below c that have no subcommands, by their path without the program's name.
@@ -134,14 +135,14 @@ func TestConfigAndGeneratePrintJSON(t *testing.T) {
 func TestCommandsFindAClusterByItsNameServer(t *testing.T) {
 	t.Parallel()
 	c := commandtest.NewCluster(t, 1)
-	commandtest.Eventually(t, "cluster status -n to list the member", func() bool {
+	harness.Eventually(t, "cluster status -n to list the member", func() bool {
 		var members []struct{ Node string }
 		r := c.Client("cluster", "status", "-o", "json")
 		return json.Unmarshal([]byte(r.Stdout), &members) == nil && len(members) == 1 && members[0].Node == "n0"
 	})
 	home := []string{"HOME=" + t.TempDir()}
 	raftmq(t, home, "context", "set", "test", "-n", c.Namesrv)
-	commandtest.Eventually(t, "a context without admin ports to find the member", func() bool {
+	harness.Eventually(t, "a context without admin ports to find the member", func() bool {
 		return strings.Contains(raftmq(t, home, "cluster", "status").Stdout, "n0")
 	})
 	for _, line := range []string{"cluster status --dir " + c.Dir, "raft rejoin n0", "upgrade"} {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // TestAClusterThatSpeaksTLSOnly has nodes with the certificates of config init reach each other, and commands reach
@@ -20,7 +21,7 @@ func TestAClusterThatSpeaksTLSOnly(t *testing.T) {
 	files := t.TempDir()
 	run := func(code int, args ...string) string {
 		t.Helper()
-		r := commandtest.Run(t, args...)
+		r := harness.Run(t, args...)
 		if r.Code != code {
 			t.Fatalf("%v: code %d, want %d\n%s%s", args, r.Code, code, r.Stdout, r.Stderr)
 		}
@@ -35,12 +36,12 @@ func TestAClusterThatSpeaksTLSOnly(t *testing.T) {
   client_auth   = "require"`, "FILES", filepath.Join(files, "tls")))
 	send := []string{"topic", "produce", "T", "-m", "hello", "-n", c.Namesrv, "--timeout", "3s"}
 	run(1, send...)
-	run(0, "topic", "list", "--dir", c.Dir, "--timeout", commandtest.Patience.String()) // with the certificates of the file
+	run(0, "topic", "list", "--dir", c.Dir, "--timeout", harness.Patience.String()) // with the certificates of the file
 	t.Setenv("RAFTMQ_TLS_CA", filepath.Join(files, "tls", "ca.pem"))
 	run(1, send...) // clients need a certificate, too
 	t.Setenv("RAFTMQ_TLS_CERT", filepath.Join(files, "tls", "client.pem"))
 	t.Setenv("RAFTMQ_TLS_KEY", filepath.Join(files, "tls", "client.key"))
-	send = append(send, "--timeout", commandtest.Patience.String()) // from here on it must succeed
+	send = append(send, "--timeout", harness.Patience.String()) // from here on it must succeed
 	run(0, send...)
 	run(0, "config", "certificate", "billing", "--dir", filepath.Join(files, "tls"))
 	t.Setenv("RAFTMQ_TLS_CERT", filepath.Join(files, "tls", "billing.pem"))
@@ -54,9 +55,9 @@ func TestAClusterThatSpeaksTLSOnly(t *testing.T) {
 
 // speakTLS starts or restarts a cluster so that it speaks TLS only, also between its nodes. settings are further lines
 // of the tls block.
-func speakTLS(t *testing.T, c *commandtest.Cluster, settings string) {
+func speakTLS(t *testing.T, c *harness.Cluster, settings string) {
 	t.Helper()
-	commandtest.MustRun(t, "dev", "down", "--dir", c.Dir)
+	harness.MustRun(t, "dev", "down", "--dir", c.Dir)
 	cluster, err := os.OpenFile(filepath.Join(c.Dir, "cluster.hcl"), os.O_APPEND|os.O_WRONLY, 0)
 	if err != nil {
 		t.Fatal(err)

@@ -8,13 +8,12 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/console"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // TestDeployUnitsCallRealCommands parses the command lines of the systemd units with the command tree.
@@ -109,7 +108,7 @@ func TestDeployUnitsAreValid(t *testing.T) {
 // TestPackagesReserveTheDefaultPortsOfNodes keeps outgoing connections off the ports that lie in their range.
 func TestPackagesReserveTheDefaultPortsOfNodes(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "cluster.hcl")
-	commandtest.MustRun(t, "config", "init", file, "--groups", "19")
+	harness.MustRun(t, "config", "init", file, "--groups", "19")
 	c, err := config.Load(config.Source{File: file})
 	if err != nil {
 		t.Fatal(err)
@@ -141,9 +140,9 @@ func TestADeploymentIsAdministeredFromItsMachines(t *testing.T) {
 	if testing.Short() || host == "" {
 		t.Skip("starts processes on an address that is not loopback")
 	}
-	dir, base := commandtest.DataDir(t), commandtest.FreeBase(t)
+	dir, base := harness.DataDir(t), harness.FreeBase(t)
 	file := filepath.Join(dir, "cluster.hcl")
-	commandtest.MustRun(t, "config", "init", file, "--hosts", host)
+	harness.MustRun(t, "config", "init", file, "--hosts", host)
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -154,20 +153,15 @@ func TestADeploymentIsAdministeredFromItsMachines(t *testing.T) {
 	if err := os.WriteFile(file, []byte(strings.Replace(ports.Replace(string(text)), "namesrv {\n", listen, 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, args := range [][]string{{"namesrv", "-c", file}, {"broker", "-c", file}} {
-		cmd := exec.Command(commandtest.Program(t), args...)
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { cmd.Process.Signal(syscall.SIGINT); cmd.Wait() })
-	}
-	commandtest.Eventually(t, "the broker is there", func() bool {
+	harness.Start(t, harness.Command(t, "namesrv", "-c", file))
+	harness.Start(t, harness.Command(t, "broker", "-c", file))
+	harness.Eventually(t, "the broker is there", func() bool {
 		p, err := console.Client{Address: fmt.Sprintf("127.0.0.1:%d", base+5)}.Process(t.Context())
 		return err == nil && p.Members[0].Role == "leader"
 	})
-	var r commandtest.Result
-	commandtest.Eventually(t, "an answer of the broker", func() bool {
-		r = commandtest.Run(t, "topic", "create", "orders", "-n", fmt.Sprintf("%s:%d", host, base))
+	var r harness.Result
+	harness.Eventually(t, "an answer of the broker", func() bool {
+		r = harness.Run(t, "topic", "create", "orders", "-n", fmt.Sprintf("%s:%d", host, base))
 		return r.Code == 0 || strings.Contains(r.Stderr, "admin.allow")
 	})
 	if r.Code != 0 {

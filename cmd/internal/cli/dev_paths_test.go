@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/cmd/internal/dev"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // TestDevKnowsItsProcessesByEveryPath: a directory is reached through a link, is moved, has characters that mean
@@ -47,7 +47,7 @@ func TestDevKnowsItsProcessesByEveryPath(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "dev[1]")
-			commandtest.MustRun(t, "dev", "up", "--nodes", "1", "--no-supervise", "--dir", dir, "--port-base", fmt.Sprint(commandtest.FreeBase(t)))
+			harness.MustRun(t, "dev", "up", "--nodes", "1", "--no-supervise", "--dir", dir, "--port-base", fmt.Sprint(harness.FreeBase(t)))
 			d, err := dev.Find(dir)
 			if err != nil {
 				t.Fatal(err)
@@ -61,7 +61,7 @@ func TestDevKnowsItsProcessesByEveryPath(t *testing.T) {
 				}
 			})
 			other := tt.other(t, dir)
-			r := commandtest.Run(t, "dev", "down", "--wipe", "--dir", other)
+			r := harness.Run(t, "dev", "down", "--wipe", "--dir", other)
 			if r.Code != tt.code {
 				t.Errorf("dev down: %+v", r)
 			}
@@ -84,8 +84,8 @@ func TestARefusedStartLeavesThePidFile(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")
 	}
-	dir, base := filepath.Join(t.TempDir(), "dev"), commandtest.FreeBase(t)
-	commandtest.MustRun(t, "dev", "up", "--nodes", "1", "--no-supervise", "--dir", dir, "--port-base", fmt.Sprint(base))
+	dir, base := filepath.Join(t.TempDir(), "dev"), harness.FreeBase(t)
+	harness.MustRun(t, "dev", "up", "--nodes", "1", "--no-supervise", "--dir", dir, "--port-base", fmt.Sprint(base))
 	t.Cleanup(func() { raftmq(t, nil, "dev", "down", "--dir", dir) })
 	d, err := dev.Open(dir)
 	if err != nil {
@@ -105,7 +105,7 @@ func TestARefusedStartLeavesThePidFile(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		r := commandtest.Run(t, d.CommandLine("n0")...)
+		r := harness.Run(t, d.CommandLine("n0")...)
 		if after := d.PID("n0"); r.Code != command.ExitFailed || after == 0 {
 			t.Errorf("a second start on %s ports ends with %d; the pid file names %d\n%s", ports, r.Code, after, r.Stderr)
 		}

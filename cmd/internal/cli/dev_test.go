@@ -16,6 +16,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/cmd/internal/dev"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // generated is a cluster that was made in dir and never started.
@@ -58,7 +59,7 @@ func TestStatusShape(t *testing.T) {
 // newDeadCluster is a dev directory in which nothing runs.
 func newDeadCluster(t *testing.T) string {
 	t.Helper()
-	return generated(t, t.TempDir(), 1, 3, commandtest.FreeBase(t)).Dir
+	return generated(t, t.TempDir(), 1, 3, harness.FreeBase(t)).Dir
 }
 
 func TestDevAnswersWithoutProcesses(t *testing.T) {
@@ -147,7 +148,7 @@ func TestRecoverIsForTheOwnerOfTheFiles(t *testing.T) {
 
 // TestPortOfAClusterTakenMeanwhile: --port-base is refused for a cluster that is there, so it is no advice.
 func TestPortOfAClusterTakenMeanwhile(t *testing.T) {
-	d := generated(t, t.TempDir(), 1, 3, commandtest.FreeBase(t))
+	d := generated(t, t.TempDir(), 1, 3, harness.FreeBase(t))
 	dir := d.Dir
 	ln, err := net.Listen("tcp", d.Namesrv())
 	if err != nil {
@@ -161,7 +162,7 @@ func TestPortOfAClusterTakenMeanwhile(t *testing.T) {
 }
 
 func TestUpOnTakenPortsLeavesNoCluster(t *testing.T) {
-	base := fmt.Sprint(commandtest.FreeBase(t))
+	base := fmt.Sprint(harness.FreeBase(t))
 	ln, err := net.Listen("tcp", "127.0.0.1:"+base)
 	if err != nil {
 		t.Fatal(err)
@@ -184,7 +185,7 @@ func TestUpLeavesFilesAlone(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte("mine"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		r := raftmq(t, nil, "dev", "up", "--dir", dir, "--port-base", fmt.Sprint(commandtest.FreeBase(t)))
+		r := raftmq(t, nil, "dev", "up", "--dir", dir, "--port-base", fmt.Sprint(harness.FreeBase(t)))
 		if r.Code != command.ExitFailed || !strings.Contains(r.Stderr, name+" exists") || !strings.Contains(r.Stderr, "dev up -c") {
 			t.Errorf("exit code %d, %s", r.Code, r.Stderr)
 		}
@@ -206,14 +207,14 @@ func TestNodesKeepNothingOpenOfTheCaller(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer read.Close()
-	cmd := exec.Command(commandtest.Program(t), "dev", "up", "--nodes", "1", "--dir", dir, "--port-base", fmt.Sprint(commandtest.FreeBase(t)))
+	cmd := exec.Command(harness.Program(t), "dev", "up", "--nodes", "1", "--dir", dir, "--port-base", fmt.Sprint(harness.FreeBase(t)))
 	cmd.ExtraFiles = []*os.File{write}
 	t.Cleanup(func() { raftmq(t, nil, "dev", "down", "--dir", dir) })
 	if err := cmd.Run(); err != nil {
 		t.Fatal(err)
 	}
 	write.Close()
-	read.SetReadDeadline(time.Now().Add(commandtest.Patience))
+	read.SetReadDeadline(time.Now().Add(harness.Patience))
 	if _, err := read.Read(make([]byte, 1)); err != io.EOF {
 		t.Errorf("the pipe is still open: %v", err)
 	}
@@ -222,13 +223,13 @@ func TestNodesKeepNothingOpenOfTheCaller(t *testing.T) {
 // TestDevUpWithoutAnotherNameServer: a cluster file may name NameServers that run elsewhere, or do not run.
 func TestDevUpWithoutAnotherNameServer(t *testing.T) {
 	c := commandtest.NewCluster(t, 1)
-	commandtest.MustRun(t, "dev", "down", "--dir", c.Dir)
+	harness.MustRun(t, "dev", "down", "--dir", c.Dir)
 	file := filepath.Join(c.Dir, "cluster.hcl")
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	other := commandtest.FreeAddress(t)
+	other := harness.FreeAddress(t)
 	one := fmt.Sprintf("addrs = [%q]", c.Namesrv)
 	if !strings.Contains(string(text), one) {
 		t.Fatalf("no %s in\n%s", one, text)
@@ -236,7 +237,7 @@ func TestDevUpWithoutAnotherNameServer(t *testing.T) {
 	if err := os.WriteFile(file, []byte(strings.Replace(string(text), one, fmt.Sprintf("addrs = [%q, %q]", c.Namesrv, other), 1)), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if up := commandtest.MustRun(t, "dev", "up", "--dir", c.Dir); !strings.Contains(up, "not registered at the NameServer "+other+": ") {
+	if up := harness.MustRun(t, "dev", "up", "--dir", c.Dir); !strings.Contains(up, "not registered at the NameServer "+other+": ") {
 		t.Errorf("dev up printed\n%s", up)
 	}
 	c.MustClient("topic", "produce", "T", "-m", "hello")

@@ -7,17 +7,18 @@ import (
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // The NameServer either still lists the killed broker group or reports it as absent. The outcome is the same.
 func TestNameServerDiscoveryDoesNotHideABrokerGroupThatIsDown(t *testing.T) {
 	t.Parallel()
 	c := commandtest.StartCluster(t, commandtest.ClusterOptions{Groups: 2, Nodes: 1})
-	commandtest.MustRun(t, "dev", "kill", "n1", "--dir", c.Dir)
-	var r commandtest.Result
+	harness.MustRun(t, "dev", "kill", "n1", "--dir", c.Dir)
+	var r harness.Result
 	answered := func(args ...string) {
 		t.Helper()
-		commandtest.Eventually(t, "the admin port of n0 to answer", func() bool {
+		harness.Eventually(t, "the admin port of n0 to answer", func() bool {
 			r = c.Client(args...)
 			return !strings.HasPrefix(r.Stderr, "error: no admin port")
 		})

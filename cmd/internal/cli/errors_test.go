@@ -16,13 +16,13 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // goInternals matches what Go's libraries and formatting verbs put into an error.
 var goInternals = regexp.MustCompile(`map\[|&\{|%!|<nil>|\(s\)|context (deadline|canceled)|(dial|read|write|listen) tcp|i/o timeout|strconv\.|time: |rpc error|\bEOF\b|goroutine \d|"http://`)
 
-func checkError(t *testing.T, args []string, r commandtest.Result, want string) {
+func checkError(t *testing.T, args []string, r harness.Result, want string) {
 	t.Helper()
 	if r.Code == 0 || !strings.Contains(r.Stderr, want) {
 		t.Errorf("%q: exit code %d and %q, want an error with %q", args, r.Code, r.Stderr, want)
@@ -138,7 +138,7 @@ func TestAClosedPortIsExplained(t *testing.T) {
 		t.Skip("waits for the timeout of every command")
 	}
 	t.Parallel() // some commands retry for seconds
-	address := commandtest.FreeAddress(t)
+	address := harness.FreeAddress(t)
 	lines := remoteCommandLines(t, address)
 
 	// Each mqadmin command gets the options that its synopsis requires, and the first of each set of alternatives.

@@ -6,15 +6,14 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/cmd/internal/invocation"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // smallFile accepts a number of lines, and then fails with err.
@@ -33,7 +32,7 @@ func (f *smallFile) Write(b []byte) (int, error) {
 // runInto runs a command with the given standard output. The command must end by itself.
 func runInto(t *testing.T, stdout io.Writer, line string) (code int, stderr string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), commandtest.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	var said strings.Builder
 	err := Run(ctx, command.Environment{Args: strings.Fields("raftmq " + line), Stdin: strings.NewReader(""), Stdout: stdout, Stderr: &said})
@@ -98,21 +97,16 @@ func TestAServerOutlivesTheReaderOfItsLog(t *testing.T) {
 	}
 	r.Close()
 	defer w.Close()
-	base := commandtest.FreeBase(t)
+	base := harness.FreeBase(t)
 	s := releasedServer{namesrv: "127.0.0.1:" + strconv.Itoa(base), admin: "127.0.0.1:" + strconv.Itoa(base+1)}
-	server := exec.CommandContext(t.Context(), commandtest.Program(t), "namesrv", "--listen", s.namesrv, "--admin", s.admin)
-	server.Stdout, server.Stderr = w, w
-	if err := server.Start(); err != nil {
-		t.Fatal(err)
-	}
-	commandtest.Eventually(t, "the server answers", func() bool {
+	cmd := harness.Command(t, "namesrv", "--listen", s.namesrv, "--admin", s.admin)
+	cmd.Stdout, cmd.Stderr = w, w
+	server := harness.Start(t, cmd)
+	harness.Eventually(t, "the server answers", func() bool {
 		_, _, err := s.request(t.Context(), http.MethodGet, "/healthz", s.admin)
 		return err == nil
 	})
-	if err := server.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Error(err)
-	}
-	if err := server.Wait(); err != nil {
+	if err := server.Stop(syscall.SIGTERM); err != nil {
 		t.Errorf("the server ended with %v", err)
 	}
 }

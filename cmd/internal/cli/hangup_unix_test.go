@@ -3,14 +3,12 @@
 package cli
 
 import (
-	"bufio"
 	"os"
-	"os/exec"
 	"os/signal"
 	"syscall"
 	"testing"
 
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 func TestEphemeralDataIsRemovedWhenTheTerminalCloses(t *testing.T) {
@@ -22,23 +20,12 @@ func TestEphemeralDataIsRemovedWhenTheTerminalCloses(t *testing.T) {
 	signal.Notify(caught, syscall.SIGHUP)
 	defer signal.Stop(caught)
 
-	parent := commandtest.DataDir(t)
-	server := exec.CommandContext(t.Context(), commandtest.Program(t), "server", "--free-ports", "--ephemeral", "--data", parent, "-o", "json")
-	server.Stderr = t.Output()
-	stdout, err := server.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := server.Start(); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := bufio.NewReader(stdout).ReadString('\n'); err != nil {
-		t.Errorf("no ready line: %v", err)
-	}
-	if err := server.Process.Signal(syscall.SIGHUP); err != nil {
-		t.Error(err)
-	}
-	if err := server.Wait(); err != nil {
+	parent := harness.DataDir(t)
+	cmd := harness.Command(t, "server", "--free-ports", "--ephemeral", "--data", parent, "-o", "json")
+	cmd.Stderr = t.Output()
+	server := harness.Start(t, cmd)
+	server.AwaitOutput("\n") // the ready line
+	if err := server.Stop(syscall.SIGHUP); err != nil {
 		t.Errorf("the server ended with %v", err)
 	}
 	if left, err := os.ReadDir(parent); err != nil || len(left) > 0 {

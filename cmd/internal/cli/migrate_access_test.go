@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // TestMigrateWithUsersAndTLS moves messages from a cluster that speaks TLS only and asks who its clients are to one
@@ -32,20 +33,20 @@ func TestMigrateWithUsersAndTLS(t *testing.T) {
 	secure(true)
 	guarded.MustClient("topic", "produce", "Here", "-m", "from the guarded one")
 	guarded.MustClient("user", "create", "admin", "--super", "--password-file", files.file("secret"))
-	commandtest.MustRun(t, append([]string{"acl", "on", "--yes", "--dir", guarded.Dir}, admin...)...)
+	harness.MustRun(t, append([]string{"acl", "on", "--yes", "--dir", guarded.Dir}, admin...)...)
 
 	secure(false)
 	move := []string{"migrate", "--once", "--from", guarded.Namesrv, "--to", open.Namesrv, "--topic", "Here", "--all", "--from-tls-ca", files.file("ca.pem")}
-	if r := commandtest.Run(t, move...); r.Code == 0 || !strings.Contains(r.Stderr+r.Stdout, "The client sent no access key") {
+	if r := harness.Run(t, move...); r.Code == 0 || !strings.Contains(r.Stderr+r.Stdout, "The client sent no access key") {
 		t.Errorf("without a user: code %d %s%s", r.Code, r.Stdout, r.Stderr)
 	}
-	commandtest.MustRun(t, append(move, "--from-access-key", "admin", "--from-secret-key-file", files.file("secret"))...)
+	harness.MustRun(t, append(move, "--from-access-key", "admin", "--from-secret-key-file", files.file("secret"))...)
 	if said := open.MustClient("topic", "consume", "Here", "--from", "first", "--count", "1"); !strings.Contains(said, "from the guarded one") {
 		t.Errorf("consumed %s", said)
 	}
 
 	secure(true)
-	commandtest.MustRun(t, append([]string{"migrate", "--once", "--from", open.Namesrv, "--to", guarded.Namesrv, "--topic", "There", "--all"}, admin...)...)
+	harness.MustRun(t, append([]string{"migrate", "--once", "--from", open.Namesrv, "--to", guarded.Namesrv, "--topic", "There", "--all"}, admin...)...)
 	if said := guarded.MustClient(append([]string{"topic", "consume", "There", "--from", "first", "--count", "1"},
 		admin...)...); !strings.Contains(said, "from the open one") {
 		t.Errorf("consumed %s", said)

@@ -8,14 +8,14 @@ import (
 	"testing"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // TestAMissingSecretIsNoCrash: whoever supervises a broker starts it again after code 1, and never after 2.
 func TestAMissingSecretIsNoCrash(t *testing.T) {
 	for name, key := range map[string]string{"raft.secret": "broker", "admin.token": "admin", "namesrv.secret": "namesrv"} {
 		t.Run(name, func(t *testing.T) {
-			dir, base := t.TempDir(), commandtest.FreeBase(t)
+			dir, base := t.TempDir(), harness.FreeBase(t)
 			blocks := map[string]string{"broker": "", "admin": fmt.Sprintf("listen = \"127.0.0.1:%d\"\n", base), "namesrv": ""}
 			blocks[key] += map[string]string{"broker": "raft {\nsecret_file = \"raft.secret\"\n}\n",
 				"admin": "token_file = \"admin.token\"\n", "namesrv": "secret_file = \"namesrv.secret\"\n"}[key]

@@ -3,15 +3,13 @@ package cli
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
 
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/cmd/internal/dev"
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // TestTheFirstMachineDoesNotWaitForTheOthers: systemctl enable --now returns when the unit is ready, and whoever sets
@@ -24,27 +22,22 @@ func TestTheFirstMachineDoesNotWaitForTheOthers(t *testing.T) {
 		t.Run(node, func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
-			c := dev.NewConfig(1, 3, commandtest.FreeBase(t))
+			c := dev.NewConfig(1, 3, harness.FreeBase(t))
 			c.Brokers[0].Raft.SecretFile = ""
 			file := filepath.Join(dir, "cluster.yaml")
 			if err := os.WriteFile(file, config.Write(c, config.Writing{Format: "yaml"}), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			environ, said := commandtest.SystemdSocket(t)
-			cmd := exec.Command(commandtest.Program(t), "broker", "-c", file, "--node", node, "--data", dir, "--supervise")
-			cmd.Env = append(os.Environ(), environ)
-			var log strings.Builder
-			cmd.Stderr = &log
-			if err := cmd.Start(); err != nil {
-				t.Fatal(err)
-			}
+			environ, said := harness.SystemdSocket(t)
+			cmd := harness.Command(t, "broker", "-c", file, "--node", node, "--data", dir, "--supervise")
+			cmd.Env = append(cmd.Env, environ)
+			broker := harness.Start(t, cmd)
 			states := said()
-			cmd.Process.Signal(syscall.SIGINT)
-			if err := cmd.Wait(); err != nil {
+			if err := broker.Stop(syscall.SIGINT); err != nil {
 				t.Error(err)
 			}
 			if fmt.Sprint(states) != "[READY=1]" {
-				t.Errorf("%s, alone of three, says %q\n%s", node, states, log.String())
+				t.Errorf("%s, alone of three, says %q", node, states)
 			}
 		})
 	}

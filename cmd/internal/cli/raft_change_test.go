@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // members are the ids of the group's members; those of voters end with a +.
@@ -24,15 +25,15 @@ func (c *rejoinCluster) members() (ids []string) {
 // more than were counted.
 func (c *rejoinCluster) serves() {
 	c.t.Helper()
-	commandtest.Eventually(c.t, "a message is acknowledged", func() bool {
-		return commandtest.Run(c.t, "topic", "produce", "orders", "-m", "one more", "-n", c.namesrv).Code == 0
+	harness.Eventually(c.t, "a message is acknowledged", func() bool {
+		return harness.Run(c.t, "topic", "produce", "orders", "-m", "one more", "-n", c.namesrv).Code == 0
 	})
 }
 
 // follower is a node that follows and answers, and is not the one that is named.
 func (c *rejoinCluster) follower(not string) (id string) {
 	c.t.Helper()
-	commandtest.Eventually(c.t, "a follower answers", func() bool {
+	harness.Eventually(c.t, "a follower answers", func() bool {
 		s := statusOf(c.t, c.dir)
 		for _, n := range s.Nodes {
 			if n.Role == "follower" && n.ID != not && leaderOf(s) != "" {
@@ -58,31 +59,31 @@ func TestEveryChangeOfMembers(t *testing.T) {
 	} {
 		other := c.follower("")
 		do := func(line string) {
-			commandtest.MustRun(t, append(strings.Fields(fmt.Sprintf(line, other)), "--dir", c.dir)...)
+			harness.MustRun(t, append(strings.Fields(fmt.Sprintf(line, other)), "--dir", c.dir)...)
 		}
 		do(trouble.begin)
 		living := c.follower(other)
 		was, aside := c.members(), len(c.aside())
 		for _, change := range []string{"remove-peer", "demote", "rejoin"} {
 			if change == "rejoin" {
-				commandtest.MustRun(t, "dev", "kill", living, "--dir", c.dir)
+				harness.MustRun(t, "dev", "kill", living, "--dir", c.dir)
 			}
-			r := commandtest.Run(t, "raft", change, living, "--dir", c.dir, "--timeout", "20s")
+			r := harness.Run(t, "raft", change, living, "--dir", c.dir, "--timeout", "20s")
 			if r.Code != command.ExitUnhealthy || !strings.Contains(r.Stderr, "nothing was changed") || len(c.aside()) > aside {
 				t.Errorf("%s of one while another is %s: %+v", change, trouble.name, r)
 			}
 			if change == "rejoin" {
-				commandtest.MustRun(t, "dev", "start", living, "--dir", c.dir)
+				harness.MustRun(t, "dev", "start", living, "--dir", c.dir)
 			}
 			c.serves()
 			if is := c.members(); !slices.Equal(is, was) {
 				t.Errorf("%s while another is %s: members %v, before %v", change, trouble.name, is, was)
 			}
 		}
-		commandtest.MustRun(t, "raft", "remove-peer", other, "--dir", c.dir)
+		harness.MustRun(t, "raft", "remove-peer", other, "--dir", c.dir)
 		c.serves()
 		do(trouble.end)
-		commandtest.MustRun(t, "raft", "add-peer", other, address[other], "--dir", c.dir)
+		harness.MustRun(t, "raft", "add-peer", other, address[other], "--dir", c.dir)
 		c.serves()
 		is := c.members()
 		// A node that has learned of the removal has set its data aside. Then, and only then, it is a new instance.
@@ -102,18 +103,18 @@ func TestEveryChangeOfMembers(t *testing.T) {
 	for _, change := range []string{"demote", "add-peer", "remove-peer", "add-peer", "rejoin"} {
 		id := "n1"
 		if commandtest.AwaitLeader(t, c.dir) == id {
-			commandtest.MustRun(t, "raft", "transfer-leader", "--dir", c.dir)
+			harness.MustRun(t, "raft", "transfer-leader", "--dir", c.dir)
 		}
 		args := []string{"raft", change, id, "--dir", c.dir}
 		switch change {
 		case "add-peer":
 			args = slices.Insert(args, 3, address[id])
 		case "rejoin":
-			commandtest.MustRun(t, "dev", "kill", id, "--dir", c.dir)
+			harness.MustRun(t, "dev", "kill", id, "--dir", c.dir)
 		}
-		done := make(chan commandtest.Result)
-		go func() { done <- commandtest.Run(t, args...) }()
-		commandtest.MustRun(t, "dev", "crash", "leader", "--dir", c.dir)
+		done := make(chan harness.Result)
+		go func() { done <- harness.Run(t, args...) }()
+		harness.MustRun(t, "dev", "crash", "leader", "--dir", c.dir)
 		r := <-done
 		if r.Code != 0 {
 			// The command waits only five seconds for an election, and says "has no leader" if it has sent nothing by then.
@@ -121,7 +122,7 @@ func TestEveryChangeOfMembers(t *testing.T) {
 				t.Errorf("%s while the leader dies: %+v", change, r)
 			}
 			c.serves()
-			commandtest.MustRun(t, args...)
+			harness.MustRun(t, args...)
 		}
 		c.serves()
 		members := c.members()
@@ -131,7 +132,7 @@ func TestEveryChangeOfMembers(t *testing.T) {
 			t.Errorf("after %s, while the leader died: %v", change, members)
 		}
 	}
-	commandtest.Eventually(t, "all is in order", func() bool { return commandtest.Run(t, "cluster", "status", "--dir", c.dir).Code == 0 })
+	harness.Eventually(t, "all is in order", func() bool { return harness.Run(t, "cluster", "status", "--dir", c.dir).Code == 0 })
 }
 
 // TestALeaderIsTakenOutAfterItHandedOver: the others need not wait for their timers, and the history has who was taken
@@ -141,14 +142,14 @@ func TestALeaderIsTakenOutAfterItHandedOver(t *testing.T) {
 	for _, tt := range []struct{ change, told string }{{"demote", " was demoted to non-voter"}, {"remove-peer", " was removed from the group"}} {
 		s := statusOf(t, c.dir)
 		leader := commandtest.AwaitLeader(t, c.dir)
-		commandtest.MustRun(t, "raft", tt.change, leader, "--dir", c.dir)
-		commandtest.Eventually(t, tt.change+" of the leader is told, after it handed over", func() bool { // a member may be asked that is a moment behind
-			events := commandtest.MustRun(t, "events", "--since", "1h", "--dir", c.dir)
+		harness.MustRun(t, "raft", tt.change, leader, "--dir", c.dir)
+		harness.Eventually(t, tt.change+" of the leader is told, after it handed over", func() bool { // a member may be asked that is a moment behind
+			events := harness.MustRun(t, "events", "--since", "1h", "--dir", c.dir)
 			return strings.Contains(events, "took over from "+leader) && !strings.Contains(events, "stopped responding") && strings.Contains(events, leader+tt.told)
 		})
 		for _, n := range s.Nodes {
 			if n.ID == leader {
-				commandtest.MustRun(t, "raft", "add-peer", leader, n.Raft, "--dir", c.dir)
+				harness.MustRun(t, "raft", "add-peer", leader, n.Raft, "--dir", c.dir)
 			}
 		}
 	}

@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/cmd/internal/dev"
 	"github.com/raftmq/raftmq/cmd/internal/invocation"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 type readerFunc func([]byte) (int, error)
@@ -34,13 +34,13 @@ func TestRecoverNeedsASecondWordForSilentMembers(t *testing.T) {
 	}
 	words := []string{"raft", "recover", "-c", file, "--data", c.dir, "--node", "n0"}
 	for _, id := range []string{"n0", "n1", "n2"} {
-		commandtest.MustRun(t, "dev", "kill", id, "--dir", c.dir)
+		harness.MustRun(t, "dev", "kill", id, "--dir", c.dir)
 	}
 	var stderr strings.Builder
 	err := Run(t.Context(), command.Environment{Args: append([]string{"raftmq"}, words...), Stdout: io.Discard,
 		Stderr: &stderr, Stdin: readerFunc(func(b []byte) (int, error) {
-			commandtest.MustRun(t, "dev", "start", "n1", "--dir", c.dir)
-			commandtest.MustRun(t, "dev", "start", "n2", "--dir", c.dir)
+			harness.MustRun(t, "dev", "start", "n1", "--dir", c.dir)
+			harness.MustRun(t, "dev", "start", "n2", "--dir", c.dir)
 			return copy(b, "y\n"), io.EOF
 		})})
 	if invocation.ExitCode(err) != command.ExitUsage || !strings.Contains(stderr.String(), "n1 and n2 of") ||
@@ -49,15 +49,15 @@ func TestRecoverNeedsASecondWordForSilentMembers(t *testing.T) {
 	}
 
 	for _, id := range []string{"n1", "n2"} {
-		commandtest.MustRun(t, "dev", "kill", id, "--signal", "STOP", "--dir", c.dir)
+		harness.MustRun(t, "dev", "kill", id, "--signal", "STOP", "--dir", c.dir)
 	}
 	words = append(words, "--yes")
-	r := commandtest.Run(t, words...)
+	r := harness.Run(t, words...)
 	if r.Code != command.ExitUsage || !strings.Contains(r.Stderr, "n1: ") || !strings.Contains(r.Stderr, "n2: ") ||
 		!strings.Contains(r.Stderr, "Nothing was changed") {
 		t.Errorf("two of three members are silent: %+v", r)
 	}
-	if r := commandtest.Run(t, append(words, "--risk-two-leaders")...); r.Code != 0 ||
+	if r := harness.Run(t, append(words, "--risk-two-leaders")...); r.Code != 0 ||
 		!strings.Contains(r.Stdout, "n0 is the only member") || !strings.Contains(r.Stdout, "raft rejoin NODE -c "+file+" --data "+c.dir) {
 		t.Errorf("with the second word: %+v", r)
 	}

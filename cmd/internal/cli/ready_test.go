@@ -7,10 +7,8 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -22,9 +20,9 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/raftmq/raftmq/client"
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/cmd/internal/dev"
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // TestTheFirstRequestsAfterAReadySignalWork starts raftmq in each way, first empty and then with data. Its broker
@@ -39,31 +37,31 @@ func TestTheFirstRequestsAfterAReadySignalWork(t *testing.T) {
 		given  bool // the start creates the topic "given"
 		start  func(*starter)
 	}{
-		"server, its output": {1, true, func(s *starter) { s.awaitOutput(s.spawn(server), "raftmq is ready") }},
+		"server, its output": {1, true, func(s *starter) { s.spawn(server).AwaitOutput("raftmq is ready") }},
 		"server, /readyz":    {1, true, func(s *starter) { s.spawn(server); s.awaitReadyz() }},
 		"server, systemd": {1, true, func(s *starter) {
-			socket, said := commandtest.SystemdSocket(s.t)
+			socket, said := harness.SystemdSocket(s.t)
 			s.spawn(server, socket)
 			said()
 		}},
 		"mqbroker, boot success": {1, true, func(s *starter) {
-			s.awaitOutput(s.spawn("mqnamesrv -c DIR/namesrv.conf"), "boot success")
-			s.awaitOutput(s.spawn("mqbroker -n 127.0.0.1:NAMESRV -c DIR/broker.conf --enable-proxy -pc DIR/proxy.json"), "boot success")
+			s.spawn("mqnamesrv -c DIR/namesrv.conf").AwaitOutput("boot success")
+			s.spawn("mqbroker -n 127.0.0.1:NAMESRV -c DIR/broker.conf --enable-proxy -pc DIR/proxy.json").AwaitOutput("boot success")
 		}},
 		"mqbroker before mqnamesrv, health check": {1, true, func(s *starter) {
 			health := "RAFTMQ_HEALTH_DIR=" + s.dir + "/h"
-			s.awaitOutput(s.spawn("mqbroker -n 127.0.0.1:NAMESRV -c DIR/broker.conf --enable-proxy -pc DIR/proxy.json", health), "became leader")
+			s.spawn("mqbroker -n 127.0.0.1:NAMESRV -c DIR/broker.conf --enable-proxy -pc DIR/proxy.json", health).AwaitOutput("became leader")
 			if r := raftmq(s.t, []string{health}, "healthcheck"); r.Code == 0 {
 				s.t.Errorf("healthy without a NameServer: %+v", r)
 			}
 			s.spawn("mqnamesrv -c DIR/namesrv.conf")
-			commandtest.Eventually(s.t, "healthy", func() bool { return raftmq(s.t, []string{health}, "healthcheck").Code == 0 })
+			harness.Eventually(s.t, "healthy", func() bool { return raftmq(s.t, []string{health}, "healthcheck").Code == 0 })
 		}},
 		"mqproxy, its log line": {1, false, func(s *starter) {
 			proxy := s.spawn("mqproxy -n 127.0.0.1:NAMESRV -pc DIR/proxy.json")
 			s.spawn("mqnamesrv -c DIR/namesrv.conf")
 			s.spawn("mqbroker -n 127.0.0.1:NAMESRV -c DIR/broker.conf")
-			s.awaitOutput(proxy, "startup successfully")
+			proxy.AwaitOutput("startup successfully")
 		}},
 		"broker with a NameServer without the cluster file, /readyz": {2, false, func(s *starter) {
 			s.spawn("raftmq namesrv --listen 127.0.0.1:NAMESRV")
@@ -71,8 +69,8 @@ func TestTheFirstRequestsAfterAReadySignalWork(t *testing.T) {
 			s.awaitReadyz()
 		}},
 		"dev up": {2, false, func(s *starter) {
-			s.stops = append(s.stops, func() { commandtest.Run(s.t, "dev", "down", "--dir", s.dir+"/dev") })
-			if r := commandtest.Run(s.t, "dev", "up", "--dir", s.dir+"/dev", "-c", s.dir+"/cluster.hcl", "--timeout", "2m"); r.Code != 0 {
+			s.stops = append(s.stops, func() { harness.Run(s.t, "dev", "down", "--dir", s.dir+"/dev") })
+			if r := harness.Run(s.t, "dev", "up", "--dir", s.dir+"/dev", "-c", s.dir+"/cluster.hcl", "--timeout", "2m"); r.Code != 0 {
 				s.t.Fatalf("%+v", r)
 			}
 		}},
@@ -100,9 +98,9 @@ type starter struct {
 }
 
 func newStarter(t *testing.T) *starter {
-	base := commandtest.FreeBase(t)
+	base := harness.FreeBase(t)
 	c := dev.NewSharedConfig(2, 1, base)
-	s, peer := &starter{t: t, dir: commandtest.DataDir(t)}, c.Brokers[0].Peers[0]
+	s, peer := &starter{t: t, dir: harness.DataDir(t)}, c.Brokers[0].Peers[0]
 	port := func(address string) string { return address[strings.LastIndex(address, ":")+1:] }
 	s.words = strings.NewReplacer("DIR", s.dir, "NAMESRV", fmt.Sprint(base), "CLIENT", port(peer.Client), "RAFT", port(peer.Raft),
 		"ADMIN", port(peer.Admin), "GRPC", port(peer.GRPC), "SECOND", fmt.Sprint(base+50))
@@ -127,18 +125,12 @@ func newStarter(t *testing.T) *starter {
 }
 
 // spawn starts the program under the first word of line.
-func (s *starter) spawn(line string, environ ...string) *processOutput {
-	out, cmd := &processOutput{}, exec.Command(commandtest.Program(s.t))
-	cmd.Args, cmd.Env, cmd.Stdout, cmd.Stderr = strings.Fields(s.words.Replace(line)), append(environ, "HOME="+s.dir), out, out
-	s.must(cmd.Start())
-	s.stops = append(s.stops, func() {
-		cmd.Process.Kill()
-		cmd.Wait()
-		if s.t.Failed() {
-			s.t.Logf("%s:\n%s", line, out)
-		}
-	})
-	return out
+func (s *starter) spawn(line string, environ ...string) *harness.Process {
+	cmd := harness.Command(s.t)
+	cmd.Args, cmd.Env = strings.Fields(s.words.Replace(line)), append(environ, "HOME="+s.dir)
+	p := harness.Start(s.t, cmd)
+	s.stops = append(s.stops, p.Kill)
+	return p
 }
 
 func (s *starter) stop() {
@@ -148,19 +140,8 @@ func (s *starter) stop() {
 	s.stops = nil
 }
 
-func (s *starter) must(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-}
-
-func (s *starter) awaitOutput(out *processOutput, text string) {
-	commandtest.Eventually(s.t, text, func() bool { return strings.Contains(out.String(), text) })
-}
-
 func (s *starter) awaitReadyz() {
-	commandtest.Eventually(s.t, "/readyz", func() bool {
+	harness.Eventually(s.t, "/readyz", func() bool {
 		resp, err := http.Get(s.words.Replace("http://127.0.0.1:ADMIN/readyz"))
 		return err == nil && resp.Body.Close() == nil && resp.StatusCode == http.StatusOK
 	})
@@ -169,8 +150,8 @@ func (s *starter) awaitReadyz() {
 // firstRemotingRequests sends to a new topic, and reads that and the topic of the earlier run. Nothing is retried.
 func (s *starter) firstRemotingRequests(run, groups int, given bool) {
 	ctx := s.t.Context()
-	c, err := client.New(client.Options{NameServers: []string{s.words.Replace("127.0.0.1:NAMESRV")}, Timeout: commandtest.Patience})
-	s.must(err)
+	c, err := client.New(client.Options{NameServers: []string{s.words.Replace("127.0.0.1:NAMESRV")}, Timeout: harness.Patience})
+	harness.Must(s.t, err)
 	defer c.Close()
 	if _, err := c.Route(ctx, "unknown"); !errors.Is(err, client.ErrNoRoute) {
 		s.t.Fatalf("run %d, an unknown topic: %v", run, err)
@@ -182,14 +163,14 @@ func (s *starter) firstRemotingRequests(run, groups int, given bool) {
 		s.t.Fatalf("run %d, the template of new topics: %+v, %v", run, route, err)
 	}
 	_, err = c.NewProducer(client.ProducerOptions{Retries: -1}).Send(ctx, &client.Message{Topic: fmt.Sprint("remoting", run), Body: []byte("x")})
-	s.must(err)
+	harness.Must(s.t, err)
 	for earlier := range run + 1 {
 		route, err := c.RefreshRoute(ctx, fmt.Sprint("remoting", earlier))
-		s.must(err)
+		harness.Must(s.t, err)
 		read := 0
 		for _, q := range route.ReadQueues() {
 			result, err := c.NewPullConsumer("readers").Pull(ctx, client.PullRequest{Queue: q})
-			s.must(err)
+			harness.Must(s.t, err)
 			read += len(result.Messages)
 		}
 		if read != 1 {
@@ -201,9 +182,9 @@ func (s *starter) firstRemotingRequests(run, groups int, given bool) {
 // firstGRPCRequests makes the calls of a producer and a simple consumer on a new topic.
 func (s *starter) firstGRPCRequests(run int) {
 	conn, err := grpc.NewClient(s.words.Replace("127.0.0.1:GRPC"), grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())
-	s.must(err)
+	harness.Must(s.t, err)
 	defer conn.Close()
-	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(s.t.Context(), "x-mq-client-id", "first"), commandtest.Patience)
+	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(s.t.Context(), "x-mq-client-id", "first"), harness.Patience)
 	defer cancel()
 	ok := func(resp interface{ GetStatus() *pb.Status }, err error) {
 		s.t.Helper()
@@ -243,22 +224,4 @@ func (s *starter) firstGRPCRequests(run int) {
 	if read != 1 {
 		s.t.Errorf("run %d has received %d messages", run, read)
 	}
-}
-
-// processOutput is read while it is written.
-type processOutput struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (o *processOutput) Write(b []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.Write(b)
-}
-
-func (o *processOutput) String() string {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.String()
 }

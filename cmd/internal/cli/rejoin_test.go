@@ -17,6 +17,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/cmd/internal/dev"
 	"github.com/raftmq/raftmq/console"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // rejoinCluster is a dev cluster of three nodes with a topic.
@@ -36,7 +37,7 @@ func newRejoinClusterWith(t *testing.T, raftTimeout time.Duration) *rejoinCluste
 	t.Helper()
 	started := commandtest.StartCluster(t, commandtest.ClusterOptions{RaftTimeout: raftTimeout})
 	c := &rejoinCluster{t: t, dir: started.Dir, namesrv: started.Namesrv}
-	commandtest.MustRun(t, "topic", "create", "orders", "--queues", "4", "-n", c.namesrv)
+	harness.MustRun(t, "topic", "create", "orders", "--queues", "4", "-n", c.namesrv)
 	c.send()
 	return c
 }
@@ -45,13 +46,13 @@ func newRejoinClusterWith(t *testing.T, raftTimeout time.Duration) *rejoinCluste
 func (c *rejoinCluster) send() {
 	c.t.Helper()
 	c.sent++
-	commandtest.MustRun(c.t, "topic", "produce", "orders", "-m", fmt.Sprintf("message %d", c.sent), "-n", c.namesrv, "--timeout", commandtest.Patience.String())
+	harness.MustRun(c.t, "topic", "produce", "orders", "-m", fmt.Sprintf("message %d", c.sent), "-n", c.namesrv, "--timeout", harness.Patience.String())
 }
 
 // kill kills a follower and returns its name.
 func (c *rejoinCluster) kill() string {
 	c.t.Helper()
-	return strings.Fields(commandtest.MustRun(c.t, "dev", "kill", "follower", "--dir", c.dir))[0]
+	return strings.Fields(harness.MustRun(c.t, "dev", "kill", "follower", "--dir", c.dir))[0]
 }
 
 // member is the directory of a node's member.
@@ -78,15 +79,15 @@ func (c *rejoinCluster) whole() {
 		}
 	}
 	c.send()
-	out := commandtest.MustRun(t, "topic", "consume", "orders", "--from", "first", "--count", fmt.Sprint(c.sent), "--timeout", "20s", "-n", c.namesrv)
+	out := harness.MustRun(t, "topic", "consume", "orders", "--from", "first", "--count", fmt.Sprint(c.sent), "--timeout", "20s", "-n", c.namesrv)
 	for i := 1; i <= c.sent; i++ {
 		if !strings.Contains(out, fmt.Sprintf("message %d\n", i)) {
 			t.Errorf("message %d of %d is missing in %q", i, c.sent, out)
 		}
 	}
-	commandtest.MustRun(t, "dev", "down", "--dir", c.dir)
+	harness.MustRun(t, "dev", "down", "--dir", c.dir)
 	for _, n := range statusOf(t, c.dir).Nodes {
-		commandtest.MustRun(t, "debug", "verify", filepath.Dir(n.Dir))
+		harness.MustRun(t, "debug", "verify", filepath.Dir(n.Dir))
 	}
 }
 
@@ -111,7 +112,7 @@ func TestRL5_RejoinAfterDamage(t *testing.T) {
 	id := c.kill()
 	segment := filepath.Join(c.member(id), commitlogDir, "00000000000000000000")
 	flip(t, segment, 64+4)
-	r := commandtest.Run(t, "broker", "-c", filepath.Join(c.dir, dev.ClusterFile), "--node", id, "--data", c.dir)
+	r := harness.Run(t, "broker", "-c", filepath.Join(c.dir, dev.ClusterFile), "--node", id, "--data", c.dir)
 	want := "next step, while the other members serve: raftmq raft rejoin -c " + filepath.Join(c.dir, dev.ClusterFile) + " --node " + id + " --data " + c.dir
 	if r.Code != command.ExitQuarantined || !strings.Contains(r.Stderr, segment) || !strings.Contains(r.Stderr, "position 00000000000000000000") || !strings.Contains(r.Stderr, want) {
 		t.Fatalf("start of a damaged member: %+v", r)
@@ -119,16 +120,16 @@ func TestRL5_RejoinAfterDamage(t *testing.T) {
 	if !strings.Contains(r.Stderr, "error: broker RaftNode00: member quarantined: ") {
 		t.Errorf("its error does not begin with the broker, once: %s", r.Stderr)
 	}
-	out := commandtest.MustRun(t, "raft", "rejoin", "-c", filepath.Join(c.dir, dev.ClusterFile), "--node", id, "--data", c.dir)
+	out := harness.MustRun(t, "raft", "rejoin", "-c", filepath.Join(c.dir, dev.ClusterFile), "--node", id, "--data", c.dir)
 	if !strings.Contains(out, "is a voting member of RaftNode00; removed: "+id+"@") {
 		t.Errorf("rejoin printed %s", out)
 	}
 	if kept := c.aside(); len(kept) != 1 {
 		t.Errorf("set aside: %v", kept)
-	} else if r := commandtest.Run(t, "debug", "verify", kept[0]); r.Code != command.ExitUnhealthy {
+	} else if r := harness.Run(t, "debug", "verify", kept[0]); r.Code != command.ExitUnhealthy {
 		t.Errorf("verify of what was set aside: %+v", r)
 	}
-	if r := commandtest.Run(t, "raft", "rejoin", id, "--dir", c.dir); r.Code != command.ExitUsage || !strings.Contains(r.Stderr, "healthy member") {
+	if r := harness.Run(t, "raft", "rejoin", id, "--dir", c.dir); r.Code != command.ExitUsage || !strings.Contains(r.Stderr, "healthy member") {
 		t.Errorf("a second rejoin: %+v", r)
 	}
 	c.whole()
@@ -144,10 +145,10 @@ func TestRP4_RejoinAfterWipe(t *testing.T) {
 			t.Fatal(err)
 		}
 		if started {
-			commandtest.MustRun(t, "dev", "start", id, "--dir", c.dir)
+			harness.MustRun(t, "dev", "start", id, "--dir", c.dir)
 		}
 		c.send()
-		if out := commandtest.MustRun(t, "raft", "rejoin", id, "--dir", c.dir); !strings.Contains(out, "is a voting member") {
+		if out := harness.MustRun(t, "raft", "rejoin", id, "--dir", c.dir); !strings.Contains(out, "is a voting member") {
 			t.Errorf("rejoin printed %s", out)
 		}
 	}
@@ -178,15 +179,15 @@ func TestRejoinWaitsForTheStart(t *testing.T) {
 	if err := os.CopyFS(c.member(id), os.DirFS(c.member(leader))); err != nil {
 		t.Fatal(err)
 	}
-	if r := commandtest.Run(t, "broker", "-c", file, "--node", id, "--data", c.dir); r.Code != command.ExitQuarantined || !strings.Contains(r.Stderr, "belongs to member "+leader) {
+	if r := harness.Run(t, "broker", "-c", file, "--node", id, "--data", c.dir); r.Code != command.ExitQuarantined || !strings.Contains(r.Stderr, "belongs to member "+leader) {
 		t.Fatalf("start over another member's directory: %+v", r)
 	}
-	done := make(chan commandtest.Result, 1)
+	done := make(chan harness.Result, 1)
 	go func() {
-		done <- commandtest.Run(t, "raft", "rejoin", "-c", file, "--node", id, "--data", c.dir, "--timeout", "60s")
+		done <- harness.Run(t, "raft", "rejoin", "-c", file, "--node", id, "--data", c.dir, "--timeout", "60s")
 	}()
-	commandtest.Eventually(t, "the directory is set aside", func() bool { return len(c.aside()) == 1 })
-	commandtest.MustRun(t, "dev", "start", id, "--dir", c.dir)
+	harness.Eventually(t, "the directory is set aside", func() bool { return len(c.aside()) == 1 })
+	harness.MustRun(t, "dev", "start", id, "--dir", c.dir)
 	if r := <-done; r.Code != 0 || !strings.Contains(r.Stdout, "start the node now, for instance with: raftmq broker -c "+file) {
 		t.Errorf("rejoin: %+v", r)
 	}
@@ -198,11 +199,11 @@ func TestRejoinNeedsTheOthers(t *testing.T) {
 	t.Parallel()
 	c := newRejoinCluster(t)
 	first := c.kill()
-	commandtest.MustRun(t, "dev", "kill", "follower", "--dir", c.dir)
-	commandtest.Eventually(t, "no leader serves", func() bool {
-		return strings.Contains(commandtest.Run(t, "cluster", "status", "--dir", c.dir).Stderr, "has no leader")
+	harness.MustRun(t, "dev", "kill", "follower", "--dir", c.dir)
+	harness.Eventually(t, "no leader serves", func() bool {
+		return strings.Contains(harness.Run(t, "cluster", "status", "--dir", c.dir).Stderr, "has no leader")
 	})
-	if r := commandtest.Run(t, "raft", "rejoin", first, "--dir", c.dir); r.Code != command.ExitUnhealthy || !strings.Contains(r.Stderr, "nothing was changed") || len(c.aside()) > 0 {
+	if r := harness.Run(t, "raft", "rejoin", first, "--dir", c.dir); r.Code != command.ExitUnhealthy || !strings.Contains(r.Stderr, "nothing was changed") || len(c.aside()) > 0 {
 		t.Errorf("rejoin without a quorum: %+v", r)
 	}
 }
@@ -216,30 +217,30 @@ func TestRecoverFromOneMember(t *testing.T) {
 	var lost []string
 	for _, n := range statusOf(t, c.dir).Nodes {
 		if n.ID != survivor {
-			commandtest.MustRun(t, "dev", "kill", n.ID, "--dir", c.dir)
+			harness.MustRun(t, "dev", "kill", n.ID, "--dir", c.dir)
 			lost = append(lost, n.ID)
 		}
 	}
 	if err := os.RemoveAll(c.member(lost[0])); err != nil {
 		t.Fatal(err)
 	}
-	if r := commandtest.Run(t, "raft", "recover", survivor, "--yes", "--dir", c.dir); r.Code != command.ExitUsage || !strings.Contains(r.Stderr, survivor+" of RaftNode00 answers;") {
+	if r := harness.Run(t, "raft", "recover", survivor, "--yes", "--dir", c.dir); r.Code != command.ExitUsage || !strings.Contains(r.Stderr, survivor+" of RaftNode00 answers;") {
 		t.Errorf("recover of a member that runs: %+v", r)
 	}
-	commandtest.MustRun(t, "dev", "kill", survivor, "--dir", c.dir)
-	if r := commandtest.Run(t, "raft", "recover", survivor, "--dir", c.dir); r.Code != command.ExitUsage || !strings.Contains(r.Stderr, "nothing was changed") || !strings.Contains(r.Stdout, "n0, n1, n2") {
+	harness.MustRun(t, "dev", "kill", survivor, "--dir", c.dir)
+	if r := harness.Run(t, "raft", "recover", survivor, "--dir", c.dir); r.Code != command.ExitUsage || !strings.Contains(r.Stderr, "nothing was changed") || !strings.Contains(r.Stdout, "n0, n1, n2") {
 		t.Errorf("recover without an answer: %+v", r)
 	}
-	commandtest.MustRun(t, "raft", "recover", survivor, "--yes", "--dir", c.dir)
-	commandtest.Eventually(t, "the survivor leads", func() bool { return leaderOf(statusOf(t, c.dir)) == survivor })
+	harness.MustRun(t, "raft", "recover", survivor, "--yes", "--dir", c.dir)
+	harness.Eventually(t, "the survivor leads", func() bool { return leaderOf(statusOf(t, c.dir)) == survivor })
 	c.send()
-	commandtest.MustRun(t, "dev", "up", "--dir", c.dir)
-	commandtest.Eventually(t, "the others vote again without a command", func() bool {
+	harness.MustRun(t, "dev", "up", "--dir", c.dir)
+	harness.Eventually(t, "the others vote again without a command", func() bool {
 		rows := peersOf(t, c.dir)
 		return len(rows) == 3 && rows[0].Voter && rows[1].Voter && rows[2].Voter
 	})
 	for _, id := range lost { // as the scripts of earlier releases do
-		commandtest.MustRun(t, "raft", "rejoin", id, "--dir", c.dir)
+		harness.MustRun(t, "raft", "rejoin", id, "--dir", c.dir)
 	}
 	c.whole()
 }
@@ -250,16 +251,16 @@ func TestARemovedMemberComesBack(t *testing.T) {
 	t.Parallel()
 	c := newRejoinCluster(t)
 	id := commandtest.AwaitLeader(t, c.dir)
-	commandtest.MustRun(t, "raft", "remove-peer", id, "--dir", c.dir)
-	commandtest.MustRun(t, "raft", "boundary", "--dir", c.dir)
-	commandtest.Eventually(t, "its data is set aside", func() bool { return len(c.aside()) == 1 })
-	commandtest.MustRun(t, "dev", "down", "--dir", c.dir)
-	if up := commandtest.MustRun(t, "dev", "up", "--dir", c.dir); !strings.Contains(up, "raftmq raft rejoin "+id+" --dir "+c.dir) {
+	harness.MustRun(t, "raft", "remove-peer", id, "--dir", c.dir)
+	harness.MustRun(t, "raft", "boundary", "--dir", c.dir)
+	harness.Eventually(t, "its data is set aside", func() bool { return len(c.aside()) == 1 })
+	harness.MustRun(t, "dev", "down", "--dir", c.dir)
+	if up := harness.MustRun(t, "dev", "up", "--dir", c.dir); !strings.Contains(up, "raftmq raft rejoin "+id+" --dir "+c.dir) {
 		t.Errorf("up does not say how %s comes back: %s", id, up)
 	}
-	commandtest.MustRun(t, "dev", "down", "--dir", c.dir) // while that node waits to be admitted
-	commandtest.MustRun(t, "dev", "up", "--dir", c.dir)
-	commandtest.MustRun(t, "raft", "rejoin", id, "--dir", c.dir)
+	harness.MustRun(t, "dev", "down", "--dir", c.dir) // while that node waits to be admitted
+	harness.MustRun(t, "dev", "up", "--dir", c.dir)
+	harness.MustRun(t, "raft", "rejoin", id, "--dir", c.dir)
 	c.whole()
 }
 
@@ -272,22 +273,22 @@ func TestRP5_RejoinAfterAnOldCopyWasRestored(t *testing.T) {
 	if err := os.CopyFS(backup, os.DirFS(c.member(id))); err != nil {
 		t.Fatal(err)
 	}
-	commandtest.MustRun(t, "dev", "start", id, "--dir", c.dir)
+	harness.MustRun(t, "dev", "start", id, "--dir", c.dir)
 	for range 5 {
 		c.send()
 	}
-	commandtest.Eventually(t, "all serve again", func() bool { return commandtest.Run(t, "cluster", "status", "--dir", c.dir).Code == 0 })
-	commandtest.Eventually(t, id+" has entries that the copy lacks", func() bool {
+	harness.Eventually(t, "all serve again", func() bool { return harness.Run(t, "cluster", "status", "--dir", c.dir).Code == 0 })
+	harness.Eventually(t, id+" has entries that the copy lacks", func() bool {
 		return slices.ContainsFunc(peersOf(t, c.dir), func(row peerRow) bool { return row.Node == id && row.Behind == 0 })
 	})
-	commandtest.MustRun(t, "dev", "kill", id, "--dir", c.dir)
+	harness.MustRun(t, "dev", "kill", id, "--dir", c.dir)
 	if err := os.RemoveAll(c.member(id)); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.CopyFS(c.member(id), os.DirFS(backup)); err != nil {
 		t.Fatal(err)
 	}
-	commandtest.Run(t, "dev", "start", id, "--dir", c.dir) // it may come up before it is told
+	harness.Run(t, "dev", "start", id, "--dir", c.dir) // it may come up before it is told
 	dead := func() bool {
 		for _, n := range statusOf(t, c.dir).Nodes {
 			if n.ID == id {
@@ -296,19 +297,19 @@ func TestRP5_RejoinAfterAnOldCopyWasRestored(t *testing.T) {
 		}
 		return false
 	}
-	commandtest.Eventually(t, "the old copy has left", dead)
-	r := commandtest.Run(t, "dev", "start", id, "--dir", c.dir)
+	harness.Eventually(t, "the old copy has left", dead)
+	r := harness.Run(t, "dev", "start", id, "--dir", c.dir)
 	if r.Code == 0 || !strings.Contains(r.Stderr, "older copy") || !strings.Contains(r.Stderr, "raftmq raft rejoin") {
 		t.Errorf("start over an old copy: %+v", r)
 	}
-	commandtest.MustRun(t, "raft", "rejoin", id, "--dir", c.dir)
+	harness.MustRun(t, "raft", "rejoin", id, "--dir", c.dir)
 	c.whole()
 }
 
 // A member that is starting does not say yet who it is. It must not lose its vote for that.
 func TestRejoinLeavesAMemberAloneThatStarts(t *testing.T) {
 	t.Parallel()
-	d := generated(t, t.TempDir(), 1, 3, commandtest.FreeBase(t))
+	d := generated(t, t.TempDir(), 1, 3, harness.FreeBase(t))
 	var changed atomic.Bool
 	admin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var answer any

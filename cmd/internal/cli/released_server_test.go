@@ -15,10 +15,10 @@ import (
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/cmd/internal/command"
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/cmd/internal/node/process"
 	"github.com/raftmq/raftmq/internal/metric"
 	"github.com/raftmq/raftmq/namesrv"
+	"github.com/raftmq/raftmq/test/harness"
 	"github.com/raftmq/raftmq/test/released"
 )
 
@@ -39,11 +39,11 @@ func TestReleasedServer(t *testing.T) {
 type releasedServer struct{ namesrv, admin, unused string }
 
 func startReleasedServer(t *testing.T) releasedServer {
-	base := commandtest.FreeBase(t)
+	base := harness.FreeBase(t)
 	port := func(n int) string { return strconv.Itoa(base + n) }
 	s := releasedServer{namesrv: "127.0.0.1:" + port(0), admin: "127.0.0.1:" + port(1), unused: "127.0.0.1:" + port(2)}
 	env := command.Environment{
-		Args: []string{"raftmq", "server", "--data", commandtest.DataDir(t), "--namesrv-port", port(0), "--admin-port", port(1),
+		Args: []string{"raftmq", "server", "--data", harness.DataDir(t), "--namesrv-port", port(0), "--admin-port", port(1),
 			"--raft-port", port(3), "--grpc-port", port(4), "--port", port(7)}, // the VIP channel takes the port two below --port
 		Stdout: io.Discard, Stderr: t.Output(),
 	}
@@ -54,7 +54,7 @@ func startReleasedServer(t *testing.T) releasedServer {
 		Run(ctx, env) // prints its error
 	}()
 	t.Cleanup(func() { stop(); <-ended })
-	commandtest.Eventually(t, "the server is ready", func() bool {
+	harness.Eventually(t, "the server is ready", func() bool {
 		response, _, err := s.request(ctx, http.MethodGet, "/readyz", s.admin)
 		return err == nil && response.StatusCode != http.StatusServiceUnavailable
 	})

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 func TestNoCommandWaitsForTheNodeOfARetiredGroup(t *testing.T) {
@@ -17,10 +18,10 @@ func TestNoCommandWaitsForTheNodeOfARetiredGroup(t *testing.T) {
 	stopped := c.member("n1", "RaftNode01")
 	c.until(0, "dev", "kill", stopped.ID)
 	c.until(0, "cluster", "retire-group", stopped.Group, "--force", "--yes")
-	commandtest.Eventually(t, "the node layout has the retirement", func() bool { return len(statusOf(t, c.Dir).Nodes) == 1 })
+	harness.Eventually(t, "the node layout has the retirement", func() bool { return len(statusOf(t, c.Dir).Nodes) == 1 })
 
 	c.until(0, "cluster", "status")
-	if r := commandtest.Run(t, "doctor", "--dir", c.Dir); strings.Contains(r.Stdout+r.Stderr, stopped.Admin) {
+	if r := harness.Run(t, "doctor", "--dir", c.Dir); strings.Contains(r.Stdout+r.Stderr, stopped.Admin) {
 		t.Errorf("doctor misses the node: %+v", r)
 	}
 	c.until(0, "dev", "down")

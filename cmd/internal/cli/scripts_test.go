@@ -10,11 +10,11 @@ import (
 	"testing"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/cmd/internal/dev"
 	"github.com/raftmq/raftmq/cmd/internal/invocation"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/console"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 func TestOptionsOfRocketMQsScripts(t *testing.T) {
@@ -49,27 +49,21 @@ func TestScriptsUnderASupervisor(t *testing.T) {
 	for kind, link := range map[string]func(from, to string) error{"symbolic link": os.Symlink, "copy": copyProgram} {
 		t.Run(kind, func(t *testing.T) {
 			dir := t.TempDir()
-			c := dev.NewConfig(1, 1, commandtest.FreeBase(t))
-			c.DataDir, c.Brokers[0].Raft.SecretFile = commandtest.DataDir(t), ""
+			c := dev.NewConfig(1, 1, harness.FreeBase(t))
+			c.DataDir, c.Brokers[0].Raft.SecretFile = harness.DataDir(t), ""
 			file, script := filepath.Join(dir, "cluster.hcl"), filepath.Join(dir, "mqbroker")
 			if err := errors.Join(os.WriteFile(file, config.Write(c, config.Writing{Format: "hcl"}), 0o600), link(program, script)); err != nil {
 				t.Fatal(err)
 			}
-			var said strings.Builder
 			cmd := exec.Command(script, "-c", file, "--supervise")
-			cmd.Env, cmd.Stderr = append(os.Environ(), roleVariable+"=raftmq"), &said
-			if err := cmd.Start(); err != nil {
-				t.Fatal(err)
-			}
-			ended := make(chan error, 1)
-			go func() { ended <- cmd.Wait() }()
-			commandtest.Eventually(t, "the broker answers or ends", func() bool {
+			cmd.Env = append(os.Environ(), roleVariable+"=raftmq")
+			broker := harness.Start(t, cmd)
+			harness.Eventually(t, "the broker answers or ends", func() bool {
 				_, err := (console.Client{Address: c.Brokers[0].Peers[0].Admin}).Process(t.Context())
-				return err == nil || len(ended) > 0
+				return err == nil || broker.Running.Err() != nil
 			})
-			cmd.Process.Signal(syscall.SIGINT)
-			if err := <-ended; err != nil {
-				t.Errorf("mqbroker --supervise: %v\n%s", err, said.String())
+			if err := broker.Stop(syscall.SIGINT); err != nil {
+				t.Errorf("mqbroker --supervise: %v", err)
 			}
 		})
 	}
@@ -89,16 +83,16 @@ func TestMQAdmin(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a process")
 	}
-	_, _, port := startServer(t)
-	broker, id := "127.0.0.1:"+port(4), ""
-	mqadmin := func(args ...string) commandtest.Result {
+	server := startServer(t)
+	broker, id := server.Client, ""
+	mqadmin := func(args ...string) harness.Result {
 		var stdout, stderr strings.Builder
-		cmd := exec.CommandContext(t.Context(), commandtest.Program(t))
+		cmd := exec.CommandContext(t.Context(), harness.Program(t))
 		cmd.Args = append([]string{"mqadmin"}, args...)
-		cmd.Env = append(os.Environ(), "NAMESRV_ADDR=127.0.0.1:"+port(0))
+		cmd.Env = append(os.Environ(), "NAMESRV_ADDR="+server.Namesrv)
 		cmd.Stdout, cmd.Stderr = &stdout, &stderr
 		_ = cmd.Run()
-		return commandtest.Result{Stdout: stdout.String(), Stderr: stderr.String(), Code: cmd.ProcessState.ExitCode()}
+		return harness.Result{Stdout: stdout.String(), Stderr: stderr.String(), Code: cmd.ProcessState.ExitCode()}
 	}
 	for _, step := range []struct {
 		line string
@@ -133,7 +127,7 @@ func TestMQAdmin(t *testing.T) {
 		{"topicList -c", []string{"#Consumer Group ", "Orders ", "Billing"}},
 		{"updateBrokerConfig -c DefaultCluster -k fileReservedTime -v 48", []string{"update broker config success, " + broker}},
 		{"getBrokerConfig -b " + broker, []string{"fileReservedTime                                  =  48\n"}},
-		{"wipeWritePerm -b RaftNode00", []string{"wipe write perm of broker[RaftNode00] in name server[127.0.0.1:" + port(0) + "] OK, "}},
+		{"wipeWritePerm -b RaftNode00", []string{"wipe write perm of broker[RaftNode00] in name server[" + server.Namesrv + "] OK, "}},
 		{"addWritePerm -b RaftNode00", []string{"add write perm of broker[RaftNode00] "}},
 		{"deleteSubGroup -c DefaultCluster -g Billing -r true", []string{"delete subscription group [Billing] ", "delete topic [%RETRY%Billing] from cluster"}},
 	} {

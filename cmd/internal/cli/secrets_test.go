@@ -11,11 +11,11 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/cmd/internal/dev"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // canaries are secrets that must not be seen anywhere but in the file where they were written.
@@ -28,8 +28,8 @@ func TestRA3_SecretsAreNeverShown(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")
 	}
-	dir, file := filepath.Join(commandtest.DataDir(t), "dev"), filepath.Join(t.TempDir(), "cluster.yaml")
-	c := dev.NewConfig(1, 1, commandtest.FreeBase(t))
+	dir, file := filepath.Join(harness.DataDir(t), "dev"), filepath.Join(t.TempDir(), "cluster.yaml")
+	c := dev.NewConfig(1, 1, harness.FreeBase(t))
 	c.Brokers[0].Raft.SecretFile, c.Brokers[0].Raft.Secret = "", canaries["raft"]
 	c.Admin.Token, c.Namesrv.Secret, c.Log.Level = canaries["admin"], canaries["namesrv"], "trace"
 	write := func() {
@@ -38,14 +38,13 @@ func TestRA3_SecretsAreNeverShown(t *testing.T) {
 		}
 	}
 	write()
-	t.Cleanup(func() { keepLogs(t, dir) })
+	harness.NewCluster(t, dir, "")
 	said := map[string]string{}
 	run := func(args ...string) {
-		r := commandtest.Run(t, args...)
+		r := harness.Run(t, args...)
 		said[strings.Join(args, " ")] = r.Stdout + r.Stderr
 	}
 	run("dev", "up", "--dir", dir, "-c", file)
-	t.Cleanup(func() { raftmq(t, nil, "dev", "down", "--dir", dir) })
 	namesrv := c.Namesrv.Addrs[0]
 	admin := c.Brokers[0].Peers[0].Admin
 	run("config", "show", file)
@@ -82,7 +81,7 @@ func TestRA3_SecretsAreNeverShown(t *testing.T) {
 		if err := syscall.Kill(d.PID(id), syscall.SIGHUP); err != nil {
 			t.Fatal(err)
 		}
-		commandtest.Eventually(t, "the reload of "+id, func() bool { return strings.Contains(log(id)[before:], "secret") })
+		harness.Eventually(t, "the reload of "+id, func() bool { return strings.Contains(log(id)[before:], "secret") })
 	}
 	run("dev", "down", "--dir", dir)
 	said["log of n0"], said["log of the NameServer"] = log("n0"), log(dev.Namesrv)
@@ -120,7 +119,7 @@ func invoke(t *testing.T, addr string, code int32) string {
 	t.Helper()
 	c := remoting.NewClient(remoting.ClientOptions{})
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), commandtest.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	resp, err := c.Invoke(ctx, addr, &remoting.Command{Code: code})
 	if err != nil {

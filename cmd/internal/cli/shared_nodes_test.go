@@ -13,13 +13,14 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/cmd/internal/dev"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 var sharedGroups = []string{"RaftNode00", "RaftNode01", "RaftNode02"}
 
 // sharedNodes is a cluster in the recommended layout.
 type sharedNodes struct {
-	*commandtest.Cluster
+	*harness.Cluster
 	t *testing.T
 }
 
@@ -33,14 +34,14 @@ func startSharedNodes(t *testing.T) sharedNodes {
 // until repeats a command until it exits with code, because leadership may move at any time. It returns the output.
 func (c sharedNodes) until(code int, args ...string) string {
 	c.t.Helper()
-	var r commandtest.Result
+	var r harness.Result
 	defer func() {
 		if r.Code != code {
 			c.t.Logf("%+v", r)
 		}
 	}()
-	commandtest.Eventually(c.t, "raftmq "+strings.Join(args, " "), func() bool {
-		r = commandtest.Run(c.t, append(args, "--dir", c.Dir)...)
+	harness.Eventually(c.t, "raftmq "+strings.Join(args, " "), func() bool {
+		r = harness.Run(c.t, append(args, "--dir", c.Dir)...)
 		return r.Code == code
 	})
 	return r.Stdout + r.Stderr
@@ -82,17 +83,17 @@ func TestEachNodeLeadsOneBrokerGroup(t *testing.T) {
 		}
 		return len(leaders) == 3
 	}
-	commandtest.Eventually(t, "each node leads", spread)
+	harness.Eventually(t, "each node leads", spread)
 	c.until(0, "dev", "kill", "n0")
 	c.sendToEach()
-	commandtest.Eventually(t, "all members of the stopped node have rejoined", func() bool {
-		r := commandtest.Run(t, "raft", "rejoin", "n0", "--dir", c.Dir)
+	harness.Eventually(t, "all members of the stopped node have rejoined", func() bool {
+		r := harness.Run(t, "raft", "rejoin", "n0", "--dir", c.Dir)
 		return r.Code == 0 || strings.Contains(r.Stderr, "healthy member of all") // an earlier attempt succeeded after its timeout
 	})
 	if aside, _ := filepath.Glob(filepath.Join(c.Dir, "n0", command.SetAsideDir, "*")); len(aside) < 3 {
 		t.Errorf("set aside: %v", aside)
 	}
-	commandtest.Eventually(t, "each node leads again", spread)
+	harness.Eventually(t, "each node leads again", spread)
 }
 
 func TestAFailedMemberStopsNoOtherBrokerGroup(t *testing.T) {
@@ -112,7 +113,7 @@ func TestAFailedMemberStopsNoOtherBrokerGroup(t *testing.T) {
 	pid := c.member("n1", "RaftNode01").PID
 
 	for _, args := range [][]string{{"cluster", "status"}, {"doctor"}} {
-		commandtest.Eventually(t, args[0]+" names the failed members", func() bool {
+		harness.Eventually(t, args[0]+" names the failed members", func() bool {
 			out := c.until(command.ExitUnhealthy, args...)
 			return strings.Contains(out, "RaftNode01 on n1 has stopped") && strings.Contains(out, "Detail: member quarantined") &&
 				strings.Contains(out, "RaftNode02 on n2 has stopped")
@@ -130,7 +131,7 @@ func TestAFailedMemberStopsNoOtherBrokerGroup(t *testing.T) {
 		"/v1/health":               {http.StatusOK, "member_failed"},
 		"/metrics":                 {http.StatusOK, `raftmq_member_failed{broker_group="RaftNode01",cluster="DefaultCluster",node="n1"} 1`},
 	} {
-		commandtest.Eventually(t, path+" says "+want.text, func() bool {
+		harness.Eventually(t, path+" says "+want.text, func() bool {
 			status, body := c.get("n1", path)
 			return status == want.status && strings.Contains(body, want.text)
 		})
@@ -139,17 +140,17 @@ func TestAFailedMemberStopsNoOtherBrokerGroup(t *testing.T) {
 	if err := os.Remove(blocked); err != nil || os.Rename(blocked+".away", blocked) != nil {
 		t.Logf("%s was created again by its member: %v", blocked, err) // which the rejoin below repairs
 	}
-	commandtest.Eventually(t, "both members are back", func() bool {
-		commandtest.Run(t, "raft", "rejoin", "n1", "--dir", c.Dir)
+	harness.Eventually(t, "both members are back", func() bool {
+		harness.Run(t, "raft", "rejoin", "n1", "--dir", c.Dir)
 		if c.member("n2", "RaftNode02").Role == "waiting" {
-			commandtest.Run(t, "raft", "rejoin", "n2", "--dir", c.Dir)
+			harness.Run(t, "raft", "rejoin", "n2", "--dir", c.Dir)
 		}
-		return commandtest.Run(t, "cluster", "status", "--dir", c.Dir).Code == 0
+		return harness.Run(t, "cluster", "status", "--dir", c.Dir).Code == 0
 	})
 	if aside, _ := filepath.Glob(filepath.Join(c.Dir, "n1", command.SetAsideDir, "*")); len(aside) != 1 {
 		t.Errorf("set aside: %v", aside)
 	}
-	commandtest.Eventually(t, "n1 is still the same process", func() bool { return c.member("n1", "RaftNode01").PID == pid })
+	harness.Eventually(t, "n1 is still the same process", func() bool { return c.member("n1", "RaftNode01").PID == pid })
 }
 
 func TestBackupAndRestoreOfAllBrokerGroups(t *testing.T) {
@@ -159,26 +160,26 @@ func TestBackupAndRestoreOfAllBrokerGroups(t *testing.T) {
 		t.Errorf("one file for all broker groups: %s", out)
 	}
 	var files []string
-	commandtest.Eventually(t, "a complete backup", func() bool {
+	harness.Eventually(t, "a complete backup", func() bool {
 		dir := t.TempDir()
-		r := commandtest.Run(t, "backup", "create", dir, "--dir", c.Dir)
+		r := harness.Run(t, "backup", "create", dir, "--dir", c.Dir)
 		files, _ = filepath.Glob(filepath.Join(dir, "*.tar"))
 		return r.Code == 0
 	})
-	if out := commandtest.MustRun(t, append([]string{"backup", "verify"}, files...)...); strings.Count(out, ": intact") != 3 {
+	if out := harness.MustRun(t, append([]string{"backup", "verify"}, files...)...); strings.Count(out, ": intact") != 3 {
 		t.Fatalf("verify %v: %s", files, out)
 	}
 
 	restored := sharedNodes{commandtest.CreateCluster(t, commandtest.ClusterOptions{Groups: 3, SharedNodes: true}), t}
 	restore := []string{"backup", "restore", "-c", filepath.Join(restored.Dir, dev.ClusterFile)}
-	if r := commandtest.Run(t, append(restore, files[0], files[1], files[0])...); r.Code != command.ExitUsage ||
+	if r := harness.Run(t, append(restore, files[0], files[1], files[0])...); r.Code != command.ExitUsage ||
 		!strings.Contains(r.Stderr, "would both be restored as RaftNode00") {
 		t.Errorf("two backups of one broker group: %+v", r)
 	}
-	commandtest.MustRun(t, append(restore, files...)...)
+	harness.MustRun(t, append(restore, files...)...)
 	restored.Up()
 	timeout := time.Second / 2
-	commandtest.Eventually(t, "the messages of all broker groups are read", func() bool {
+	harness.Eventually(t, "the messages of all broker groups are read", func() bool {
 		timeout *= 2
 		out := restored.Client("topic", "consume", "orders", "--from", "first", "--timeout", timeout.String()).Stdout
 		return !slices.ContainsFunc(sharedGroups, func(group string) bool { return !strings.Contains(out, "to "+group) })

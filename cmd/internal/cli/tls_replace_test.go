@@ -15,6 +15,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/cmd/internal/node/tlsport"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // certificates are the files of all nodes and clients of a test.
@@ -89,7 +90,7 @@ func startLoad(t *testing.T, namesrv string, files *certificates) *load {
 		t.Fatal(err)
 	}
 	connect := func() *client.Client {
-		c, err := client.New(client.Options{NameServers: []string{namesrv}, Dial: authorities.Dial, Timeout: commandtest.Patience})
+		c, err := client.New(client.Options{NameServers: []string{namesrv}, Dial: authorities.Dial, Timeout: harness.Patience})
 		if err != nil {
 			t.Error(err)
 		}
@@ -144,17 +145,17 @@ func TestCertificatesAreReplacedUnderLoad(t *testing.T) {
 	moved := func(to string) {
 		t.Helper()
 		for _, port := range ports {
-			commandtest.Eventually(t, port+" shows "+to, func() bool { return shown(t, port) == to })
+			harness.Eventually(t, port+" shows "+to, func() bool { return shown(t, port) == to })
 		}
 		before := l.sent.Load()
-		commandtest.Eventually(t, "sends go on", func() bool { return l.sent.Load() > before+20 })
+		harness.Eventually(t, "sends go on", func() bool { return l.sent.Load() > before+20 })
 	}
 	moved("first")
 	files.issue(old, "second", hour)
 	moved("second")
 	read := said(c, "new certificate: ")
 	files.write("ca.pem", append(old.Certificate(), next.Certificate()...))
-	commandtest.Eventually(t, "all have read whom to believe", func() bool {
+	harness.Eventually(t, "all have read whom to believe", func() bool {
 		for _, port := range ports {
 			shown(t, port)
 		}
@@ -163,7 +164,7 @@ func TestCertificatesAreReplacedUnderLoad(t *testing.T) {
 	files.issue(next, "third", hour)
 	moved("third")
 	files.issue(next, "expired", time.Now().Add(-time.Minute))
-	commandtest.Eventually(t, "the log says what is wrong", func() bool {
+	harness.Eventually(t, "the log says what is wrong", func() bool {
 		return shown(t, ports[0]) == "third" && said(c, "node.pem expired on 20") > 0
 	})
 	moved("third")
@@ -173,8 +174,8 @@ func TestCertificatesAreReplacedUnderLoad(t *testing.T) {
 	}
 
 	files.issue(next, "fourth", hour)
-	c.KillLeader() // the others reach each other anew
-	c.MustClient("topic", "produce", "T", "-m", "x", "--timeout", commandtest.Patience.String())
+	c.Kill("leader") // the others reach each other anew
+	c.MustClient("topic", "produce", "T", "-m", "x", "--timeout", harness.Patience.String())
 	files.write("before.pem", old.Certificate())
 	t.Setenv("RAFTMQ_TLS_CA", files.file("before.pem"))
 	if r := c.Client("topic", "produce", "T", "-m", "x", "--timeout", "3s"); r.Code == 0 ||
@@ -184,7 +185,7 @@ func TestCertificatesAreReplacedUnderLoad(t *testing.T) {
 }
 
 // said counts the lines in the logs of all processes that have a text.
-func said(c *commandtest.Cluster, text string) (lines int) {
+func said(c *harness.Cluster, text string) (lines int) {
 	logs, _ := filepath.Glob(filepath.Join(c.Dir, "log", "*.log"))
 	for _, file := range logs {
 		log, _ := os.ReadFile(file)
@@ -194,12 +195,12 @@ func said(c *commandtest.Cluster, text string) (lines int) {
 }
 
 // portsOf has one port of each process.
-func portsOf(t *testing.T, c *commandtest.Cluster) []string {
+func portsOf(t *testing.T, c *harness.Cluster) []string {
 	t.Helper()
 	var status struct {
 		Nodes []struct{ Client string }
 	}
-	if err := json.Unmarshal([]byte(commandtest.MustRun(t, "dev", "status", "-o", "json", "--dir", c.Dir)), &status); err != nil {
+	if err := json.Unmarshal([]byte(harness.MustRun(t, "dev", "status", "-o", "json", "--dir", c.Dir)), &status); err != nil {
 		t.Fatal(err)
 	}
 	ports := []string{c.Namesrv}

@@ -9,14 +9,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // setting is one entry of what mqadmin prints of a topic or group.
 var setting = regexp.MustCompile(`"?(\w+)"?[=:]("?[\w-]+"?)`)
 
 // settingsOf reads the last TopicConfig or SubscriptionGroupConfig that was printed.
-func settingsOf(t *testing.T, r commandtest.Result) map[string]string {
+func settingsOf(t *testing.T, r harness.Result) map[string]string {
 	t.Helper()
 	_, text, ok := strings.Cut(r.Stdout, "Config")
 	if !ok || r.Code != 0 {
@@ -37,9 +37,9 @@ func TestCommandsChangeWhatTheyName(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a server")
 	}
-	_, _, port := startServer(t)
-	run := func(line string) commandtest.Result {
-		return raftmq(t, []string{"NAMESRV_ADDR=127.0.0.1:" + port(0)}, strings.Fields(line)...)
+	server := startServer(t)
+	run := func(line string) harness.Result {
+		return raftmq(t, []string{"NAMESRV_ADDR=" + server.Namesrv}, strings.Fields(line)...)
 	}
 	const group, topic = "mqadmin updateSubGroup -c DefaultCluster -g G", "mqadmin updateTopic -c DefaultCluster -t T"
 	for _, tt := range []struct{ show, begin, options string }{
@@ -85,9 +85,9 @@ func TestQueuesWithUnreadMessagesStay(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a server")
 	}
-	_, _, port := startServer(t)
-	run := func(line string) commandtest.Result {
-		return raftmq(t, []string{"NAMESRV_ADDR=127.0.0.1:" + port(0)}, strings.Fields(line)...)
+	server := startServer(t)
+	run := func(line string) harness.Result {
+		return raftmq(t, []string{"NAMESRV_ADDR=" + server.Namesrv}, strings.Fields(line)...)
 	}
 	for _, line := range []string{"topic create T --queues 4", "mqadmin sendMessage -t T -p x -b RaftNode00 -i 3"} {
 		if r := run(line); r.Code != 0 {
@@ -101,7 +101,7 @@ func TestQueuesWithUnreadMessagesStay(t *testing.T) {
 		}
 	}
 	put := func(change string) (status int, answer string) {
-		req, err := http.NewRequestWithContext(t.Context(), http.MethodPut, "http://127.0.0.1:"+port(6)+"/v1/groups/RaftNode00/topics/T", strings.NewReader(change))
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodPut, "http://"+server.Admin+"/v1/groups/RaftNode00/topics/T", strings.NewReader(change))
 		if err != nil {
 			t.Fatal(err)
 		}

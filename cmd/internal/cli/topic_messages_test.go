@@ -7,6 +7,7 @@ import (
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // TestMessagesByHand sends and reads messages as one does from a shell, and gives a bench a fault that it does not
@@ -14,11 +15,11 @@ import (
 func TestMessagesByHand(t *testing.T) {
 	c := newRejoinClusterWith(t, commandtest.StableTimeout)
 	t.Run("what was printed is consumed", func(t *testing.T) {
-		commandtest.MustRun(t, "topic", "create", "counted", "--queues", "3", "-n", c.namesrv)
-		commandtest.MustRun(t, append([]string{"topic", "produce", "counted", "-n", c.namesrv}, strings.Fields("-m a -m b -m c -m d -m e -m f -m g")...)...)
+		harness.MustRun(t, "topic", "create", "counted", "--queues", "3", "-n", c.namesrv)
+		harness.MustRun(t, append([]string{"topic", "produce", "counted", "-n", c.namesrv}, strings.Fields("-m a -m b -m c -m d -m e -m f -m g")...)...)
 		times := map[string]int{}
 		for _, count := range []string{"2", "1", "3", "1"} {
-			out := commandtest.MustRun(t, "topic", "consume", "counted", "--group", "counting", "--from", "first", "--count", count, "--timeout", "20s", "-n", c.namesrv)
+			out := harness.MustRun(t, "topic", "consume", "counted", "--group", "counting", "--from", "first", "--count", count, "--timeout", "20s", "-n", c.namesrv)
 			if lines := strings.Count(out, "\n"); fmt.Sprint(lines) != count {
 				t.Errorf("%d lines for --count %s", lines, count)
 			}
@@ -29,21 +30,21 @@ func TestMessagesByHand(t *testing.T) {
 		if fmt.Sprint(times) != "map[a:1 b:1 c:1 d:1 e:1 f:1 g:1]" {
 			t.Errorf("printed %v", times)
 		}
-		if out := commandtest.MustRun(t, "topic", "describe", "%RETRY%counting", "-n", c.namesrv, "-o", "json"); !strings.Contains(out,
+		if out := harness.MustRun(t, "topic", "describe", "%RETRY%counting", "-n", c.namesrv, "-o", "json"); !strings.Contains(out,
 			`"messages":0`) && !strings.Contains(out, `"messages": 0`) {
 			t.Errorf("messages were sent to the retry topic: %s", out)
 		}
 	})
 	t.Run("priorities", func(t *testing.T) {
-		commandtest.MustRun(t, "topic", "create", "jobs", "--type", "PRIORITY", "--queues", "4", "-n", c.namesrv)
-		if out := commandtest.MustRun(t, "topic", "produce", "jobs", "-m", "urgent", "--priority", "2", "-n", c.namesrv); !strings.Contains(out, " queue=2 ") {
+		harness.MustRun(t, "topic", "create", "jobs", "--type", "PRIORITY", "--queues", "4", "-n", c.namesrv)
+		if out := harness.MustRun(t, "topic", "produce", "jobs", "-m", "urgent", "--priority", "2", "-n", c.namesrv); !strings.Contains(out, " queue=2 ") {
 			t.Errorf("topic produce: %s", out)
 		}
-		if out := commandtest.MustRun(t, "topic", "describe", "jobs", "-n", c.namesrv); !strings.Contains(out, "priorities: 0 to 3 in ") {
+		if out := harness.MustRun(t, "topic", "describe", "jobs", "-n", c.namesrv); !strings.Contains(out, "priorities: 0 to 3 in ") {
 			t.Errorf("topic describe: %s", out)
 		}
-		commandtest.MustRun(t, "group", "create", "workers", "--priority-factor", "90", "-n", c.namesrv)
-		if out := commandtest.MustRun(t, "mqadmin", "getConsumerConfig", "-g", "workers", "-n", c.namesrv); !strings.Contains(out, "{priority.factor=90}") {
+		harness.MustRun(t, "group", "create", "workers", "--priority-factor", "90", "-n", c.namesrv)
+		if out := harness.MustRun(t, "mqadmin", "getConsumerConfig", "-g", "workers", "-n", c.namesrv); !strings.Contains(out, "{priority.factor=90}") {
 			t.Errorf("getConsumerConfig: %s", out)
 		}
 	})
@@ -53,9 +54,9 @@ func TestMessagesByHand(t *testing.T) {
 			flag string
 			off  bool
 		}{{"--follower-aliases=off", true}, {"--queues=9", true}, {"--follower-aliases=on", false}} {
-			commandtest.MustRun(t, "topic", "create", "plain", step.flag, "-n", c.namesrv)
+			harness.MustRun(t, "topic", "create", "plain", step.flag, "-n", c.namesrv)
 			for format, text := range map[string]string{"table": "follower aliases: off in ", "json": `"follower_aliases":`} {
-				if out := commandtest.MustRun(t, "topic", "describe", "plain", "-o", format, "-n", c.namesrv); strings.Contains(out, text) != step.off {
+				if out := harness.MustRun(t, "topic", "describe", "plain", "-o", format, "-n", c.namesrv); strings.Contains(out, text) != step.off {
 					t.Errorf("after %s: %s", step.flag, out)
 				}
 			}
@@ -68,9 +69,9 @@ func TestMessagesByHand(t *testing.T) {
 	t.Run("retention", func(t *testing.T) {
 		for _, step := range []struct{ flag, want string }{{"--retention=1h30m", "90m"}, {"--queues=9", "90m"},
 			{"--retention=2d", "2d"}, {"--retention=default", ""}} {
-			commandtest.MustRun(t, "topic", "create", "brief", step.flag, "-n", c.namesrv)
+			harness.MustRun(t, "topic", "create", "brief", step.flag, "-n", c.namesrv)
 			for format, text := range map[string]string{"table": "retention: " + step.want, "json": `"retention":`} {
-				if out := commandtest.MustRun(t, "topic", "describe", "brief", "-o", format, "-n", c.namesrv); strings.Contains(out, text) != (step.want != "") {
+				if out := harness.MustRun(t, "topic", "describe", "brief", "-o", format, "-n", c.namesrv); strings.Contains(out, text) != (step.want != "") {
 					t.Errorf("after %s: %s", step.flag, out)
 				}
 			}
@@ -95,7 +96,7 @@ func TestMessagesByHand(t *testing.T) {
 		}
 	})
 	t.Run("a run that is over before its fault", func(t *testing.T) {
-		r := commandtest.Run(t, "bench", "failover", "--dir", c.dir, "-n", c.namesrv, "--messages", "200", "--at", "2m", "--no-progress")
+		r := harness.Run(t, "bench", "failover", "--dir", c.dir, "-n", c.namesrv, "--messages", "200", "--at", "2m", "--no-progress")
 		if r.Code != command.ExitFailed || !strings.Contains(r.Stderr, `the fault "kill leader" was not injected: the run was over before`) {
 			t.Errorf("got %+v", r)
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/protocol"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // wipedCluster is a group whose retention removes what is older than a few MiB.
@@ -50,7 +51,7 @@ const (
 // send sends n messages of 8 KiB.
 func (c *wipedCluster) send(n int) {
 	c.t.Helper()
-	p := c.client.NewProducer(client.ProducerOptions{RetryFor: commandtest.Patience})
+	p := c.client.NewProducer(client.ProducerOptions{RetryFor: harness.Patience})
 	body := bytes.Repeat([]byte("x"), 8<<10)
 	for range n {
 		if _, err := p.Send(c.t.Context(), &client.Message{Topic: wipedTopic, Body: body}); err != nil {
@@ -63,7 +64,7 @@ func (c *wipedCluster) send(n int) {
 func (c *wipedCluster) held(node string, queue int32) offset.Range {
 	c.t.Helper()
 	var stats protocol.TopicStatsTable
-	commandtest.Eventually(c.t, fmt.Sprintf("%s says what queue %d holds", node, queue), func() bool {
+	harness.Eventually(c.t, fmt.Sprintf("%s says what queue %d holds", node, queue), func() bool {
 		resp, err := c.client.Invoke(c.t.Context(), c.brokers[node], protocol.CodeGetTopicStatsInfo, &protocol.TopicHeader{Topic: wipedTopic}, nil)
 		return err == nil && stats.Decode(resp.Body) == nil
 	})
@@ -81,7 +82,7 @@ func (c *wipedCluster) stored(node string, queue int32) []byte {
 			ConsumerGroup: "reader", Topic: wipedTopic, QueueID: queue, QueueOffset: int64(at), MaxMsgNums: 32,
 			SysFlag: protocol.PullSubscription, Subscription: "*", ExpressionType: "TAG",
 		}
-		commandtest.Eventually(c.t, fmt.Sprintf("%s serves queue %d at %d of %v", node, queue, at, held), func() bool {
+		harness.Eventually(c.t, fmt.Sprintf("%s serves queue %d at %d of %v", node, queue, at, held), func() bool {
 			resp, err := c.client.Invoke(c.t.Context(), c.brokers[node], protocol.CodePullMessage, &pull, nil, protocol.PullOffsetMoved)
 			if err != nil { // for a moment after a change of leader a follower sends its clients home
 				return false
@@ -100,9 +101,9 @@ func (c *wipedCluster) stored(node string, queue int32) []byte {
 func TestWipedMemberEndsAsTheOthers(t *testing.T) {
 	t.Parallel()
 	c := newWipedCluster(t)
-	commandtest.MustRun(t, "topic", "create", wipedTopic, "--queues", fmt.Sprint(wipedQueues), "-n", strings.TrimSpace(c.namesrv()))
+	harness.MustRun(t, "topic", "create", wipedTopic, "--queues", fmt.Sprint(wipedQueues), "-n", strings.TrimSpace(c.namesrv()))
 	c.send(600) // more than retention leaves, however long the disk takes
-	commandtest.Eventually(t, "retention", func() bool {
+	harness.Eventually(t, "retention", func() bool {
 		c.send(100)
 		return c.held("n0", 0).Min > 0 && c.held("n1", 0).Min > 0 && c.held("n2", 0).Min > 0
 	})
@@ -118,7 +119,7 @@ func TestWipedMemberEndsAsTheOthers(t *testing.T) {
 
 	wiped := c.replace()
 	nodes := []string{"n0", "n1", "n2"}
-	commandtest.Eventually(t, "equal queues", func() bool {
+	harness.Eventually(t, "equal queues", func() bool {
 		for queue := range int32(wipedQueues) {
 			for _, n := range nodes {
 				if c.held(n, queue) != c.held("n0", queue) {
@@ -130,13 +131,13 @@ func TestWipedMemberEndsAsTheOthers(t *testing.T) {
 	})
 	c.equal(nodes)
 
-	commandtest.MustRun(t, "raft", "transfer-leader", "--to", wiped, "--dir", c.dir)
-	commandtest.Eventually(t, "the new instance leads", func() bool { return leaderOf(statusOf(t, c.dir)) == wiped })
+	harness.MustRun(t, "raft", "transfer-leader", "--to", wiped, "--dir", c.dir)
+	harness.Eventually(t, "the new instance leads", func() bool { return leaderOf(statusOf(t, c.dir)) == wiped })
 	if c.held(wiped, 0).Min == 0 {
 		t.Errorf("the new instance holds %v", c.held(wiped, 0))
 	}
 	c.equal(nodes)
-	ctx, cancel := context.WithTimeout(t.Context(), commandtest.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	// What retention has removed is passed over, and it may remove more after the members were equal.
 	before := c.held(wiped, 0).Min
@@ -145,13 +146,13 @@ func TestWipedMemberEndsAsTheOthers(t *testing.T) {
 		t.Errorf("the group's offset is %d, %v, %v; the queue begins at %d, then %d", at, found, err, before, after)
 	}
 	c.send(10)
-	commandtest.MustRun(t, "dev", "down", "--dir", c.dir)
+	harness.MustRun(t, "dev", "down", "--dir", c.dir)
 	dirs := []string{}
 	for _, n := range statusOf(t, c.dir).Nodes {
-		commandtest.MustRun(t, "debug", "verify", n.Dir)
+		harness.MustRun(t, "debug", "verify", n.Dir)
 		dirs = append(dirs, n.Dir)
 	}
-	commandtest.MustRun(t, append([]string{"debug", "compare"}, dirs...)...)
+	harness.MustRun(t, append([]string{"debug", "compare"}, dirs...)...)
 }
 
 func (c *wipedCluster) namesrv() string { return statusOf(c.t, c.dir).Namesrv }

@@ -2,20 +2,18 @@ package commandtest
 
 import (
 	"cmp"
-	"context"
 	"path/filepath"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/raftmq/raftmq/cmd/internal/dev"
 	"github.com/raftmq/raftmq/config"
-	"github.com/raftmq/raftmq/internal/vfs"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 const (
 	// StableTimeout is a Raft timeout at which a busy machine causes no election. Followers notice a killed leader without it, but a split vote,
-	// a restart of all nodes and sometimes the first election wait for it. A command that follows KillLeader therefore needs --timeout Patience.
+	// a restart of all nodes and sometimes the first election wait for it. A command that follows a kill therefore needs --timeout harness.Patience.
 	StableTimeout = 10 * time.Second
 	// FailOverTimeout is a Raft timeout for tests that wait for it to expire, and that tolerate additional elections.
 	FailOverTimeout = time.Second
@@ -32,24 +30,14 @@ type ClusterOptions struct {
 	Configure   func(*config.Broker) // further changes to each broker group
 }
 
-// Cluster is a dev cluster with processes of its own.
-type Cluster struct {
-	t       *testing.T
-	Dir     string
-	Namesrv string
-}
-
-// DataDir returns a directory for the data of servers, which is in memory if possible. vfs.LargeMemDir gives the reason.
-func DataDir(t *testing.T) string { return vfs.LargeMemDir(t) }
-
 // NewCluster is StartCluster for one broker group of so many nodes.
-func NewCluster(t *testing.T, nodes int) *Cluster {
+func NewCluster(t *testing.T, nodes int) *harness.Cluster {
 	t.Helper()
 	return StartCluster(t, ClusterOptions{Nodes: nodes})
 }
 
 // StartCluster creates and starts a cluster. With -short it skips the test.
-func StartCluster(t *testing.T, o ClusterOptions) *Cluster {
+func StartCluster(t *testing.T, o ClusterOptions) *harness.Cluster {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("starts processes")
@@ -60,21 +48,20 @@ func StartCluster(t *testing.T, o ClusterOptions) *Cluster {
 }
 
 // CreateCluster writes the directory of a cluster as the first raftmq dev up does, and starts nothing. The end of the test stops what runs there.
-func CreateCluster(t *testing.T, o ClusterOptions) *Cluster {
+func CreateCluster(t *testing.T, o ClusterOptions) *harness.Cluster {
 	t.Helper()
 	dir := t.TempDir()
 	if !o.OnDisk {
-		dir = DataDir(t)
+		dir = harness.DataDir(t)
 	}
-	d, err := dev.Plan(filepath.Join(dir, "dev"), o.config(FreeBase(t)), true)
+	d, err := dev.Plan(filepath.Join(dir, "dev"), o.config(harness.FreeBase(t)), true)
 	if err == nil {
 		err = d.Create()
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { stop(t, d) })
-	return &Cluster{t: t, Dir: d.Dir, Namesrv: d.Namesrv()}
+	return harness.NewCluster(t, d.Dir, d.Namesrv())
 }
 
 func (o ClusterOptions) config(portBase int) config.Config {
@@ -98,23 +85,6 @@ func (o ClusterOptions) config(portBase int) config.Config {
 	return c
 }
 
-// stop kills the nodes, because a leader that is stopped together with its followers may wait for an election timeout to hand over.
-func stop(t *testing.T, d *dev.Cluster) {
-	for _, id := range d.Config.Nodes() {
-		if t.Failed() {
-			t.Logf("the log of %s ends with:\n%s", id, d.LogTail(id))
-		}
-		_, _ = d.Kill(context.Background(), id, syscall.SIGKILL) // fails if the node does not run
-	}
-	RunAfter(t, "dev", "down", "--dir", d.Dir)
-}
-
-// Up starts the processes that do not run, waits until the cluster is ready, and returns the output of raftmq dev up.
-func (c *Cluster) Up() string {
-	c.t.Helper()
-	return MustRun(c.t, "dev", "up", "--dir", c.Dir, "--timeout", Patience.String())
-}
-
 // AwaitLeader waits until the first broker group of the dev cluster in dir has a leader that serves clients, and returns its node.
 // A single raftmq dev status names no leader during an election, or if the leader takes over a second to answer.
 func AwaitLeader(t *testing.T, dir string) string {
@@ -124,27 +94,9 @@ func AwaitLeader(t *testing.T, dir string) string {
 		t.Fatal(err)
 	}
 	var leader *dev.Node
-	Eventually(t, "a leader serves", func() bool {
+	harness.Eventually(t, "a leader serves", func() bool {
 		leader = d.Leader(d.Status(t.Context()), "")
 		return leader != nil && leader.BrokerID == 0 && leader.View.Serving
 	})
 	return leader.ID
-}
-
-// Client runs a command that talks to the cluster as a client of RocketMQ does.
-func (c *Cluster) Client(args ...string) Result {
-	c.t.Helper()
-	return Run(c.t, append(args, "-n", c.Namesrv)...)
-}
-
-// MustClient is Client for a command that has to succeed.
-func (c *Cluster) MustClient(args ...string) string {
-	c.t.Helper()
-	return MustRun(c.t, append(args, "-n", c.Namesrv)...)
-}
-
-// KillLeader kills the leader and does not wait for another one.
-func (c *Cluster) KillLeader() {
-	c.t.Helper()
-	MustRun(c.t, "dev", "kill", "leader", "--dir", c.Dir)
 }

@@ -1,5 +1,5 @@
-// Package commandtest helps the tests of commands: it builds raftmq as users get it, runs it or one family of its
-// commands, starts dev clusters, and finds free ports.
+// Package commandtest gives the tests of commands what needs the commands' own packages: it runs one family of commands
+// in the test's process, and creates dev clusters as "raftmq dev up" does. Package test/harness runs the processes.
 //
 // # What it is not
 //

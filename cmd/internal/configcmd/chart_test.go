@@ -21,22 +21,16 @@ import (
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 const chart = "../../../deploy/chart"
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // helm returns the output of a command for the release mq in the namespace shop. It reaches no cluster.
 func helm(t *testing.T, verb, chart string, args ...string) (string, error) {
 	t.Helper()
-	if _, err := exec.LookPath("helm"); err != nil && os.Getenv("REQUIRE") == "" {
-		t.Skip("needs helm")
+	if _, err := exec.LookPath("helm"); err != nil {
+		harness.Missing(t, "needs helm")
 	}
 	cmd := exec.Command("helm", append([]string{verb, "mq", chart, "--namespace", "shop"}, args...)...)
 	var failure bytes.Buffer
@@ -62,7 +56,7 @@ func parseObjects(t *testing.T, text string) objects {
 		if errors.Is(err, io.EOF) {
 			return all
 		}
-		must(t, err)
+		harness.Must(t, err)
 		all[jobHash.ReplaceAllString(fmt.Sprint(below(o, "kind"), " ", below(o, "metadata/name")), "")] = o
 	}
 }
@@ -70,7 +64,7 @@ func parseObjects(t *testing.T, text string) objects {
 func render(t *testing.T, args ...string) objects {
 	t.Helper()
 	out, err := helm(t, "template", chart, args...)
-	must(t, err)
+	harness.Must(t, err)
 	return parseObjects(t, out)
 }
 
@@ -115,9 +109,9 @@ func generated(t *testing.T, flags ...string) string {
 func mount(t *testing.T, values string, release objects) string {
 	t.Helper()
 	manifest, err := os.ReadFile(filepath.Join(filepath.Dir(values), manifestFile))
-	must(t, err)
+	harness.Must(t, err)
 	secrets, dir := parseObjects(t, string(manifest)), filepath.Join(t.TempDir(), "raftmq")
-	must(t, os.MkdirAll(filepath.Join(dir, "tls"), 0o700))
+	harness.Must(t, os.MkdirAll(filepath.Join(dir, "tls"), 0o700))
 	for _, source := range release.at("StatefulSet mq/spec/template/spec/volumes/config/projected/sources").([]any) {
 		files := release.at(fmt.Sprint("ConfigMap ", below(source, "configMap/name"), "/data"))
 		if files == nil {
@@ -128,7 +122,7 @@ func mount(t *testing.T, values string, release objects) string {
 			if at := slices.IndexFunc(items, func(item any) bool { return below(item, "key") == name }); at >= 0 {
 				name = below(items[at], "path").(string)
 			}
-			must(t, os.WriteFile(filepath.Join(dir, name), []byte(strings.ReplaceAll(text.(string), "/etc/raftmq", dir)), 0o600))
+			harness.Must(t, os.WriteFile(filepath.Join(dir, name), []byte(strings.ReplaceAll(text.(string), "/etc/raftmq", dir)), 0o600))
 		}
 	}
 	return dir
@@ -145,7 +139,7 @@ func TestTheChartHasTheSettingsOfASecureCluster(t *testing.T) {
 		var settings []config.Config
 		for _, in := range []string{dir, filepath.Join(dir, "machines")} {
 			loaded, err := config.Load(config.Source{File: filepath.Join(in, "cluster.yaml")})
-			must(t, err)
+			harness.Must(t, err)
 			c := loaded.Config
 			files := []*string{&c.TLS.CAFile, &c.TLS.CertFile, &c.TLS.KeyFile, &c.Admin.TokenFile, &c.Admin.PasswordFile, &c.Namesrv.SecretFile}
 			for i := range c.Brokers {
@@ -169,26 +163,26 @@ func TestCommandsInAPodHaveTheCredentialsAndTheCertificateFits(t *testing.T) {
 	release.expect(t, map[string]string{"StatefulSet mq/spec/template/spec/containers/broker/env/XDG_CONFIG_HOME/value": "/etc"})
 	dir := mount(t, values, release)
 	contexts, err := command.LoadContexts([]string{"XDG_CONFIG_HOME=" + filepath.Dir(dir)})
-	must(t, err)
+	harness.Must(t, err)
 	c, err := contexts.Find(contexts.Current)
-	must(t, err)
+	harness.Must(t, err)
 	if c.AccessKey != firstUser || !c.AdminTLS || !exists(c.SecretKeyFile) || !exists(c.TokenFile) || !exists(c.TLSCA) {
 		t.Errorf("the context is %+v", c)
 	}
 	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, "tls", "tls.crt"), filepath.Join(dir, "tls", "tls.key"))
-	must(t, err)
+	harness.Must(t, err)
 	others := []string{"mq.shop.svc:1", "mq-11.mq-members.shop.svc:1", "mq.example.com:1", "localhost:1"}
 	for _, address := range slices.Concat(c.Admin, strings.Split(c.Namesrv, ";"), others) {
 		host, _, _ := config.SplitAddress(address)
-		must(t, pair.Leaf.VerifyHostname(host))
+		harness.Must(t, pair.Leaf.VerifyHostname(host))
 	}
 }
 
 // editedChart returns a copy of the chart in which edit has changed each file.
 func editedChart(t *testing.T, edit func(name, text string) string) string {
 	dir := t.TempDir()
-	must(t, os.CopyFS(dir, os.DirFS(chart)))
-	must(t, filepath.WalkDir(dir, func(name string, entry fs.DirEntry, err error) error {
+	harness.Must(t, os.CopyFS(dir, os.DirFS(chart)))
+	harness.Must(t, filepath.WalkDir(dir, func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
@@ -201,10 +195,10 @@ func editedChart(t *testing.T, edit func(name, text string) string) string {
 func TestGeneratedValuesNeedNeitherTheClusterNorRandomValues(t *testing.T) {
 	values := generated(t)
 	first, err := helm(t, "template", chart, "-f", values)
-	must(t, err)
+	harness.Must(t, err)
 	failing := strings.NewReplacer(`(lookup "v1"`, `(list (fail "lookup")`, "randAlphaNum 43", `fail "random"`)
 	second, err := helm(t, "template", editedChart(t, func(_, text string) string { return failing.Replace(text) }), "-f", values, "--is-upgrade")
-	must(t, err)
+	harness.Must(t, err)
 	if first != second || strings.Contains(first, "kind: Secret") {
 		t.Errorf("the renderings differ, or have a Secret:\n%s\n\n%s", first, second)
 	}
@@ -226,7 +220,7 @@ func TestScalingRestartsNoPod(t *testing.T) {
 func TestANewChartVersionAloneRestartsNoPod(t *testing.T) {
 	values, versions := generated(t, "--image", "raftmq:1.2.3"), regexp.MustCompile(`(?m)^(version|appVersion): .*`)
 	out, err := helm(t, "template", editedChart(t, func(_, text string) string { return versions.ReplaceAllString(text, "$1: 9.9.9") }), "-f", values)
-	must(t, err)
+	harness.Must(t, err)
 	before, after := render(t, "-f", values), parseObjects(t, out)
 	for path, stays := range map[string]bool{"mq/spec/template": true, "mq-namesrv/spec/template": true, "mq/metadata/labels": false} {
 		if path = "StatefulSet " + path; reflect.DeepEqual(before.at(path), after.at(path)) != stays {
@@ -259,11 +253,11 @@ func TestOnlyAnUpgradeThatRestartsPodsIsChecked(t *testing.T) {
 func TestTheChartWorksAsASubchart(t *testing.T) {
 	const manifest = `{apiVersion: v2, name: shop, version: 1.0.0, dependencies: [{name: raftmq, version: "*", condition: raftmq.enabled}]}`
 	parent := t.TempDir()
-	must(t, os.CopyFS(filepath.Join(parent, "charts", "raftmq"), os.DirFS(chart)))
-	must(t, os.WriteFile(filepath.Join(parent, "Chart.yaml"), []byte(manifest), 0o600))
+	harness.Must(t, os.CopyFS(filepath.Join(parent, "charts", "raftmq"), os.DirFS(chart)))
+	harness.Must(t, os.WriteFile(filepath.Join(parent, "Chart.yaml"), []byte(manifest), 0o600))
 	for _, enabled := range []bool{true, false} {
 		out, err := helm(t, "template", parent, "--set", fmt.Sprint("raftmq.fullnameOverride=broker,raftmq.enabled=", enabled))
-		must(t, err)
+		harness.Must(t, err)
 		if all := parseObjects(t, out); (all["StatefulSet broker"] != nil) != enabled || all["Service mq"] != nil {
 			t.Errorf("with enabled=%v:\n%s", enabled, out)
 		}
@@ -273,7 +267,7 @@ func TestTheChartWorksAsASubchart(t *testing.T) {
 func TestValuesReachTheObjects(t *testing.T) {
 	values := generated(t, "--image", "registry.test:5000/raftmq:1.2.3")
 	more := filepath.Join(t.TempDir(), "more.yaml")
-	must(t, os.WriteFile(more, []byte(`
+	harness.Must(t, os.WriteFile(more, []byte(`
 userID: 1000680000
 nodes: 4
 apply: {topic: [{name: orders}]}
@@ -400,7 +394,7 @@ func TestTheJobsOfToolsThatRunHooks(t *testing.T) {
 
 func TestWithoutAClusterAJobMakesTheSecret(t *testing.T) {
 	first, err := helm(t, "template", chart)
-	must(t, err)
+	harness.Must(t, err)
 	if second, _ := helm(t, "template", chart); first != second || strings.Contains(first, "kind: Secret") {
 		t.Errorf("the renderings differ, or have a Secret:\n%s\n\n%s", first, second)
 	}
@@ -451,7 +445,7 @@ func TestTheChartRefusesValuesThatCannotWork(t *testing.T) {
 
 func TestTheChartOfAStandbyOnlyWaits(t *testing.T) {
 	out, err := helm(t, "template", chart, "--set", standbyValues+"nodes=3,tier.prefix=default/mq")
-	must(t, err)
+	harness.Must(t, err)
 	if !strings.Contains(out, "bootstrap: false") || !strings.Contains(out, "/readyz?standby") || strings.Contains(out, "kind: Job") {
 		t.Errorf("want pods that wait, and no job:\n%s", out)
 	}
@@ -460,7 +454,7 @@ func TestTheChartOfAStandbyOnlyWaits(t *testing.T) {
 // The copy of the chart has the defaults of release 0.8, as with helm upgrade --reuse-values.
 func TestValuesOfTheLastReleaseGiveTheSameCluster(t *testing.T) {
 	defaults, err := os.ReadFile("testdata/chart-0.8/values.yaml")
-	must(t, err)
+	harness.Must(t, err)
 	reusing := editedChart(t, func(name, text string) string {
 		if name == "values.yaml" {
 			return string(defaults)
@@ -469,11 +463,11 @@ func TestValuesOfTheLastReleaseGiveTheSameCluster(t *testing.T) {
 	})
 	for _, name := range []string{"plain", "outside", "nodes"} {
 		released, err := os.ReadFile("testdata/chart-0.8/" + name + ".rendered.yaml")
-		must(t, err)
+		harness.Must(t, err)
 		was := parseObjects(t, string(released))
 		for _, chart := range []string{chart, reusing} {
 			out, err := helm(t, "template", chart, "-f", "testdata/chart-0.8/"+name+".yaml")
-			must(t, err)
+			harness.Must(t, err)
 			is := parseObjects(t, out)
 			kept := []string{"ConfigMap mq/data/cluster.yaml", "Service mq/spec/selector", "Service mq-outside/spec/selector"}
 			for _, field := range []string{"selector", "serviceName", "podManagementPolicy", "volumeClaimTemplates", "replicas"} {
@@ -499,7 +493,7 @@ func TestTheNotesNameUnsafeSettings(t *testing.T) {
 		if err != nil && strings.Contains(err.Error(), "cluster unreachable") && os.Getenv("REQUIRE") == "" {
 			t.Skip("this version of helm prints the notes only with a Kubernetes cluster")
 		}
-		must(t, err)
+		harness.Must(t, err)
 		_, text, _ := strings.Cut(out, "NOTES:")
 		return text
 	}

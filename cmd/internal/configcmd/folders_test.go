@@ -12,6 +12,7 @@ import (
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 const sharedFiles = "admin.password admin.token cluster.hcl namesrv.secret node.env raft.secret tls/ca.pem"
@@ -115,16 +116,9 @@ func (w workstation) folders(code int, stderr string, args ...string) {
 	}
 }
 
-func (w workstation) write(name, text string) {
-	w.t.Helper()
-	if err := os.WriteFile(filepath.Join(w.dir, name), []byte(text), 0o600); err != nil {
-		w.t.Fatal(err)
-	}
-}
-
 func (w workstation) edit(old, replacement string) {
 	w.t.Helper()
-	w.write("cluster.hcl", strings.ReplaceAll(textOf(w.t, w.file), old, replacement))
+	harness.WriteFile(w.t, w.dir, "cluster.hcl", strings.ReplaceAll(textOf(w.t, w.file), old, replacement))
 }
 
 func (w workstation) wantEntries(dir, want string) {
@@ -141,7 +135,7 @@ func (w workstation) wantEntries(dir, want string) {
 
 func TestFoldersLoseObsoleteSecretsAndRemovedNodes(t *testing.T) {
 	w := newWorkstation(t)
-	w.write("raft.secret.2", config.NewSecret())
+	harness.WriteFile(w.t, w.dir, "raft.secret.2", config.NewSecret())
 	w.edit(`"raft.secret"`, `"raft.secret.2"`)
 	w.folders(0, "")
 	checkFolder(t, w.file, "n0", strings.Replace(sharedFiles, "raft.secret", "raft.secret.2", 1)+" tls/namesrv.key tls/namesrv.pem tls/n0.key tls/n0.pem",
@@ -171,9 +165,9 @@ func TestFoldersLoseObsoleteSecretsAndRemovedNodes(t *testing.T) {
 
 func TestFoldersKeepFilesThatTheCommandDidNotWrite(t *testing.T) {
 	w := newWorkstation(t)
-	w.write("nodes/n0/variables.env", "own")
-	w.write("nodes/n0/admin.token", "changed")
-	w.write("raft.secret", config.NewSecret())
+	harness.WriteFile(w.t, w.dir, "nodes/n0/variables.env", "own")
+	harness.WriteFile(w.t, w.dir, "nodes/n0/admin.token", "changed")
+	harness.WriteFile(w.t, w.dir, "raft.secret", config.NewSecret())
 	w.folders(command.ExitFailed, "admin.token is not as this command wrote it")
 	if textOf(t, filepath.Join(w.dir, "nodes/n1/raft.secret")) == textOf(t, filepath.Join(w.dir, "raft.secret")) {
 		t.Error("a command that failed has changed a folder")

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // secretStore treats one Secret as the API of Kubernetes does.
@@ -53,7 +55,7 @@ func (s *secretStore) ensure(t *testing.T, token string) (int, string) {
 	defer server.Close()
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 	for name, text := range map[string]string{"token": token, "namespace": "shop", "ca.crt": string(ca)} {
-		must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+		harness.Must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
 	host, port, _ := net.SplitHostPort(server.Listener.Addr().String())
 	r := raftmq(t, []string{"KUBERNETES_SERVICE_HOST=" + host, "KUBERNETES_SERVICE_PORT=" + port}, "config", "secret", "mq", "--account", dir)

@@ -14,12 +14,13 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // die has a consumer group refuse n messages until they are dead letters.
-func die(t *testing.T, c *commandtest.Cluster, n int) {
+func die(t *testing.T, c *harness.Cluster, n int) {
 	t.Helper()
-	cl, err := client.New(client.Options{NameServers: []string{c.Namesrv}, Timeout: commandtest.Patience})
+	cl, err := client.New(client.Options{NameServers: []string{c.Namesrv}, Timeout: harness.Patience})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,16 +46,16 @@ func die(t *testing.T, c *commandtest.Cluster, n int) {
 	done := make(chan error, 1)
 	go func() { done <- consumer.Run(consuming) }()
 	defer func() { stop(); <-done }()
-	commandtest.Eventually(t, "the messages are dead letters", func() bool {
+	harness.Eventually(t, "the messages are dead letters", func() bool {
 		stats, err := cl.Admin().TopicStats(ctx, "%DLQ%billing")
 		return err == nil && stats[0].Bounds.Max-stats[0].Bounds.Min >= offset.Queue(n)
 	})
 }
 
 // lock takes a queue as a consumer in order does, until the test ends.
-func lock(t *testing.T, c *commandtest.Cluster, group string) {
+func lock(t *testing.T, c *harness.Cluster, group string) {
 	t.Helper()
-	cl, err := client.New(client.Options{NameServers: []string{c.Namesrv}, ClientID: "orderly", Timeout: commandtest.Patience})
+	cl, err := client.New(client.Options{NameServers: []string{c.Namesrv}, ClientID: "orderly", Timeout: harness.Patience})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,7 +85,7 @@ func bodies(t *testing.T, lines string) (all []string) {
 }
 
 // adminPorts are those of the nodes that run.
-func adminPorts(t *testing.T, c *commandtest.Cluster) (all []string) {
+func adminPorts(t *testing.T, c *harness.Cluster) (all []string) {
 	t.Helper()
 	var status struct {
 		Nodes []struct {
@@ -92,7 +93,7 @@ func adminPorts(t *testing.T, c *commandtest.Cluster) (all []string) {
 			Admin string
 		}
 	}
-	if err := json.Unmarshal([]byte(commandtest.MustRun(t, "dev", "status", "-o", "json", "--dir", c.Dir)), &status); err != nil {
+	if err := json.Unmarshal([]byte(harness.MustRun(t, "dev", "status", "-o", "json", "--dir", c.Dir)), &status); err != nil {
 		t.Fatal(err)
 	}
 	for _, n := range status.Nodes {
@@ -130,8 +131,8 @@ func TestDeadLettersOfARealCluster(t *testing.T) {
 	if out := c.MustClient("dlq", "list", "billing", "--count", "1", "-o", "json"); strings.Contains(out, `"resent`) {
 		t.Errorf("marked before it was resent: %s", out)
 	}
-	c.KillLeader()
-	exported := bodies(t, c.MustClient("dlq", "export", "billing", "--timeout", commandtest.Patience.String()))
+	c.Kill("leader")
+	exported := bodies(t, c.MustClient("dlq", "export", "billing", "--timeout", harness.Patience.String()))
 	if len(exported) != n || exported[0] != "order 000" || len(slices.Compact(exported)) != n {
 		t.Errorf("%d dead letters were exported while a leader was elected", len(exported))
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/remoting/message"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // Brokers mark the dead letters that were composed by a user who may not send to their origin. For those, only a
@@ -15,7 +16,7 @@ func TestOnlyVerifiedLettersGoBackToTheirTopic(t *testing.T) {
 	c := commandtest.NewCluster(t, 1)
 	c.MustClient("topic", "create", "orders", "--queues", "1")
 	die(t, c, 1)
-	cl, err := client.New(client.Options{NameServers: []string{c.Namesrv}, Timeout: commandtest.Patience})
+	cl, err := client.New(client.Options{NameServers: []string{c.Namesrv}, Timeout: harness.Patience})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,7 +33,7 @@ func TestOnlyVerifiedLettersGoBackToTheirTopic(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	commandtest.Eventually(t, "the original is indexed", func() bool {
+	harness.Eventually(t, "the original is indexed", func() bool {
 		return strings.Contains(c.Client("dlq", "resend", "billing", "--to", "topic", "--dry-run").Stdout, "real")
 	})
 	if r := c.Client("dlq", "resend", "billing", "--to", "topic"); r.Code == 0 || !strings.Contains(r.Stderr, "2 cannot be sent") ||

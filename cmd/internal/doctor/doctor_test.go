@@ -16,6 +16,7 @@ import (
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/console"
 	"github.com/raftmq/raftmq/internal/vfs"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // levels are the findings about one check in short.
@@ -38,7 +39,7 @@ var (
 )
 
 // isHealthy reports whether doctor found nothing wrong, or nothing but a slow fsync, and whether its exit code agrees.
-func isHealthy(r commandtest.Result) bool {
+func isHealthy(r harness.Result) bool {
 	failed, slow := len(failedCheck.FindAllString(r.Stdout, -1)), len(slowDisk.FindAllString(r.Stdout, -1))
 	if failed == 0 {
 		return r.Code == 0
@@ -127,7 +128,7 @@ broker "G" {
     secret_file = "raft.secret"
   }
 }
-`, commandtest.FreeAddress(t), commandtest.FreeAddress(t), commandtest.FreeAddress(t), commandtest.FreeAddress(t))
+`, harness.FreeAddress(t), harness.FreeAddress(t), harness.FreeAddress(t), harness.FreeAddress(t))
 	for name, b := range map[string]string{file: text, filepath.Join(dir, "raft.secret"): config.NewSecret()} {
 		if err := os.WriteFile(name, []byte(b), 0o600); err != nil {
 			t.Fatal(err)
@@ -173,10 +174,10 @@ func TestAMachineBeforeItsFirstStart(t *testing.T) {
 	if _, err := os.Stat(c.DataDir); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("%s was made: %v", c.DataDir, err)
 	}
-	if r := commandtest.Run(t, "doctor", "-c", file, "--node", "n0"); r.Code != 3 || !strings.Contains(r.Stdout, "chmod 600") || r.Stderr != "" {
+	if r := harness.Run(t, "doctor", "-c", file, "--node", "n0"); r.Code != 3 || !strings.Contains(r.Stdout, "chmod 600") || r.Stderr != "" {
 		t.Errorf("%+v", r)
 	}
-	if r := commandtest.Run(t, "doctor", "-c", file, "--node", "n1"); r.Code != 2 || !strings.Contains(r.Stderr, "available: n0") {
+	if r := harness.Run(t, "doctor", "-c", file, "--node", "n1"); r.Code != 2 || !strings.Contains(r.Stderr, "available: n0") {
 		t.Errorf("%+v", r)
 	}
 }
@@ -213,16 +214,16 @@ func TestWhatMembersSayOfEachOther(t *testing.T) {
 
 func TestARunningCluster(t *testing.T) {
 	c := commandtest.StartCluster(t, commandtest.ClusterOptions{RaftTimeout: commandtest.StableTimeout, OnDisk: true}) // doctor rejects data in memory
-	r := commandtest.Run(t, "doctor", "--dir", c.Dir, "--all")
+	r := harness.Run(t, "doctor", "--dir", c.Dir, "--all")
 	if !isHealthy(r) || strings.Count(r.Stdout, " answers\n") != 12 || !strings.Contains(r.Stdout, "n0 listens, process ") {
 		t.Errorf("%+v", r)
 	}
-	killed := strings.Fields(commandtest.MustRun(t, "dev", "kill", "follower", "--signal", "STOP", "--dir", c.Dir))[0]
-	if r := commandtest.Run(t, "doctor", "--dir", c.Dir); r.Code != 3 || !strings.Contains(r.Stdout, "if it is "+killed+", it is still starting or is stuck") {
+	killed := strings.Fields(harness.MustRun(t, "dev", "kill", "follower", "--signal", "STOP", "--dir", c.Dir))[0]
+	if r := harness.Run(t, "doctor", "--dir", c.Dir); r.Code != 3 || !strings.Contains(r.Stdout, "if it is "+killed+", it is still starting or is stuck") {
 		t.Errorf("while %s is frozen: %+v", killed, r)
 	}
-	commandtest.MustRun(t, "dev", "kill", killed, "--dir", c.Dir)
-	if r := commandtest.Run(t, "doctor", "--dir", c.Dir); r.Code != 3 || !strings.Contains(r.Stdout, "--node "+killed+"\n") {
+	harness.MustRun(t, "dev", "kill", killed, "--dir", c.Dir)
+	if r := harness.Run(t, "doctor", "--dir", c.Dir); r.Code != 3 || !strings.Contains(r.Stdout, "--node "+killed+"\n") {
 		t.Errorf("without %s: %+v", killed, r)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmq/raftmq/console"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/namesrv"
+	"github.com/raftmq/raftmq/test/harness"
 	"github.com/raftmq/raftmq/test/simcluster"
 )
 
@@ -90,7 +91,7 @@ func TestPrivateFilesThatOthersCanRead(t *testing.T) {
 
 func TestSecurityFindingsKeepTheExitCode(t *testing.T) {
 	c := commandtest.StartCluster(t, commandtest.ClusterOptions{Nodes: 1, OnDisk: true}) // doctor rejects data in memory
-	if r := commandtest.Run(t, "doctor", "--dir", c.Dir); !isHealthy(r) || !strings.Contains(r.Stdout, "authentication is off: anybody") {
+	if r := harness.Run(t, "doctor", "--dir", c.Dir); !isHealthy(r) || !strings.Contains(r.Stdout, "authentication is off: anybody") {
 		t.Errorf("%+v", r)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // A rule that names a dead-letter topic separates it from its consumer group. The refusal must not leave a consumer
@@ -29,7 +30,7 @@ func TestDeleteByAUserWhoMayOnlyReadTheDeadLetters(t *testing.T) {
 	} {
 		c.MustClient(strings.Fields(line)...)
 	}
-	commandtest.MustRun(t, append(as("admin", "acl on --yes"), "--dir", c.Dir)...)
+	harness.MustRun(t, append(as("admin", "acl on --yes"), "--dir", c.Dir)...)
 
 	for _, step := range []struct {
 		user, line, want string

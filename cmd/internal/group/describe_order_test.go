@@ -6,6 +6,7 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 func TestDescribeSaysWhenTheOrderOfATopicIsIgnored(t *testing.T) {
@@ -19,7 +20,7 @@ func TestDescribeSaysWhenTheOrderOfATopicIsIgnored(t *testing.T) {
 	defer consumer.Close()
 	for topic, options := range map[string]string{"plain": "", "fifo": "-a +message.type=FIFO", "flagged": "-o true"} {
 		c.MustClient(strings.Fields("mqadmin updateTopic -c DefaultCluster -t " + topic + " " + options)...)
-		commandtest.Eventually(t, "offsets in "+topic, func() bool {
+		harness.Eventually(t, "offsets in "+topic, func() bool {
 			route, err := consumer.Route(t.Context(), topic)
 			return err == nil && consumer.CommitOffset(t.Context(), "billing", route.ReadQueues()[0], 0) == nil
 		})

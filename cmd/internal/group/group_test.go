@@ -14,6 +14,7 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 func TestQueuesAsTheyArePrinted(t *testing.T) {
@@ -33,7 +34,7 @@ func TestQueuesAsTheyArePrinted(t *testing.T) {
 // consume joins a group until the test ends, and hands over the body of each message.
 func consume(t *testing.T, namesrv, group, topic string) <-chan string {
 	t.Helper()
-	c, err := client.New(client.Options{NameServers: []string{namesrv}, Timeout: commandtest.Patience})
+	c, err := client.New(client.Options{NameServers: []string{namesrv}, Timeout: harness.Patience})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +69,7 @@ func take(t *testing.T, bodies <-chan string, n int) map[string]bool {
 		select {
 		case b := <-bodies:
 			got[b] = true
-		case <-time.After(commandtest.Patience):
+		case <-time.After(harness.Patience):
 			t.Fatalf("only %v came", got)
 		}
 	}
@@ -97,7 +98,7 @@ func TestGroupsOfARealCluster(t *testing.T) {
 	}
 	send(0, 5)
 	lag := func() queueLag {
-		return decode[[]queueLag](t, c.MustClient("group", "lag", "billing", "--topic", "orders", "-o", "json", "--timeout", commandtest.Patience.String()))[0]
+		return decode[[]queueLag](t, c.MustClient("group", "lag", "billing", "--topic", "orders", "-o", "json", "--timeout", harness.Patience.String()))[0]
 	}
 
 	t.Run("with a client", func(t *testing.T) {
@@ -107,7 +108,7 @@ func TestGroupsOfARealCluster(t *testing.T) {
 		if len(d.Members) != 1 || d.Members[0].Language != "GO" || d.Model != "CLUSTERING" || d.Subscriptions[len(d.Subscriptions)-1].Topic != "orders" {
 			t.Errorf("%+v", d)
 		}
-		commandtest.Eventually(t, "its offset is stored", func() bool { return lag().Offset == 5 })
+		harness.Eventually(t, "its offset is stored", func() bool { return lag().Offset == 5 })
 		if out := c.MustClient("group", "reset", "billing", "--to", "2", "--topic", "orders"); !strings.Contains(out, "3 replayed") {
 			t.Error(out)
 		}
@@ -117,7 +118,7 @@ func TestGroupsOfARealCluster(t *testing.T) {
 	})
 
 	send(5, 8)
-	c.KillLeader()
+	c.Kill("leader")
 	if l := lag(); l.Max != 8 || l.Seconds <= 0 || l.Lag != l.Max-l.Offset || l.Lag < 3 {
 		t.Errorf("without a client, while a leader is elected: %+v", l)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/console"
 	"github.com/raftmq/raftmq/remoting/protocol"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // A pop consumer takes six of ten messages and acknowledges all but the first. Its offset stays at 0, and its lag is
@@ -29,13 +30,13 @@ func TestLagAgreesAfterAcknowledgementsOutOfOrder(t *testing.T) {
 	defer wire.Close()
 	popAndAckAllButFirst(t, wire, popped)
 
-	member := decode[[]console.NodeMember](t, commandtest.MustRun(t, "cluster", "status", "--dir", c.Dir, "-o", "json"))[0]
+	member := decode[[]console.NodeMember](t, harness.MustRun(t, "cluster", "status", "--dir", c.Dir, "-o", "json"))[0]
 	port := console.Client{Address: member.Admin}
 	shown, err := port.Consumer(t.Context(), member.Group, "billing")
 	if err != nil || shown.Lag != want {
 		t.Errorf("the console shows %+v, %v; want a lag of %d", shown, err, want)
 	}
-	commandtest.Eventually(t, "the metric has the console's lag", func() bool {
+	harness.Eventually(t, "the metric has the console's lag", func() bool {
 		page, _ := port.Page(t.Context(), "/metrics")
 		return slices.ContainsFunc(strings.Split(page, "\n"), func(line string) bool {
 			return strings.HasPrefix(line, "rocketmq_consumer_lag_messages{") && strings.HasSuffix(line, fmt.Sprintf(`topic="orders"} %d`, want))

@@ -7,6 +7,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/remoting/protocol"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 func TestPauseRefusesPullsUntilResume(t *testing.T) {
@@ -23,7 +24,7 @@ func TestPauseRefusesPullsUntilResume(t *testing.T) {
 	}
 	defer reader.Close()
 	pull := func() (pulled client.PullResult, err error) {
-		commandtest.Eventually(t, "an answer to the pull", func() bool {
+		harness.Eventually(t, "an answer to the pull", func() bool {
 			route, failed := reader.Route(t.Context(), "orders")
 			if failed != nil {
 				return false

@@ -14,29 +14,14 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/client"
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/remoting/protocol"
+	"github.com/raftmq/raftmq/test/harness"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // startOn runs a program on a machine until the test ends or stop is called.
 func startOn(t *testing.T, machine string, args ...string) (stop func()) {
-	cmd := exec.Command("ip", append([]string{"netns", "exec", machine}, args...)...)
-	cmd.Stderr = t.Output()
-	must(t, cmd.Start())
-	stop = func() {
-		cmd.Process.Kill()
-		cmd.Wait()
-	}
-	t.Cleanup(stop)
-	return stop
+	return harness.Start(t, exec.Command("ip", append([]string{"netns", "exec", machine}, args...)...)).Kill
 }
 
 // plugMachines joins network namespaces by a bridge, on which the test is at 10.0.0.1.
@@ -55,23 +40,23 @@ func TestAClusterWithTLSIsAdministeredAndMovedBehindHAProxy(t *testing.T) {
 		return
 	}
 	plugMachines(t, map[string]string{"balancer": "10.0.0.5", "n0": "10.0.0.10", "n1": "10.0.0.11", "n2": "10.0.0.12", "n3": "10.0.0.13"})
-	dir, program := commandtest.DataDir(t), commandtest.Program(t)
+	dir, program := harness.DataDir(t), harness.Program(t)
 	file := filepath.Join(dir, "cluster.hcl")
-	commandtest.MustRun(t, "config", "init", file, "--groups", "1", "--tls", "--hosts", "10.0.0.10,10.0.0.11,10.0.0.12", "--balancer", "10.0.0.5")
-	commandtest.MustRun(t, "config", "certificate", "n3", "--dir", filepath.Join(dir, "tls"), "--hosts", "10.0.0.13,10.0.0.5")
+	harness.MustRun(t, "config", "init", file, "--groups", "1", "--tls", "--hosts", "10.0.0.10,10.0.0.11,10.0.0.12", "--balancer", "10.0.0.5")
+	harness.MustRun(t, "config", "certificate", "n3", "--dir", filepath.Join(dir, "tls"), "--hosts", "10.0.0.13,10.0.0.5")
 	c, err := config.Load(config.Source{File: file})
-	must(t, err)
+	harness.Must(t, err)
 	c.Linger, c.Namesrv.Addrs, c.Brokers[0].Store.CommitlogFileSize = 0, c.Namesrv.Addrs[:1], 16*config.MiB
 	raft := &c.Brokers[0].Raft // TLS handshakes must fit into these on a busy machine
 	raft.HeartbeatTimeout, raft.ElectionTimeout, raft.LeaseTimeout = 2*time.Second, 2*time.Second, 2*time.Second
 	fileOf := func(machine string) string { // no machine sees the data of another
 		c.DataDir = filepath.Join(dir, machine)
-		return write(t, "cluster.hcl", string(config.Write(c.Config, config.Writing{Format: "hcl", OnlyChanged: true})))
+		return harness.WriteFile(t, t.TempDir(), "cluster.hcl", string(config.Write(c.Config, config.Writing{Format: "hcl", OnlyChanged: true})))
 	}
 	onNode := func(line string) {
 		t.Helper()
 		args := append([]string{"netns", "exec", "n0", program}, append(strings.Fields(line), "-c", fileOf("n0"))...)
-		commandtest.Eventually(t, line, func() bool {
+		harness.Eventually(t, line, func() bool {
 			out, err := exec.Command("ip", args...).CombinedOutput()
 			t.Logf("%s: %s", line, out)
 			return err == nil
@@ -80,7 +65,7 @@ func TestAClusterWithTLSIsAdministeredAndMovedBehindHAProxy(t *testing.T) {
 	// Only one node is behind HAProxy at a time, so that the test knows who serves.
 	balanceTo := func(node string) (stop func()) {
 		var kept string
-		for line := range strings.Lines(commandtest.MustRun(t, "generate", "haproxy", "-c", fileOf("balancer"))) {
+		for line := range strings.Lines(harness.MustRun(t, "generate", "haproxy", "-c", fileOf("balancer"))) {
 			if !strings.HasPrefix(line, "    server ") || strings.Contains(line, node) {
 				kept += line
 			}
@@ -88,7 +73,7 @@ func TestAClusterWithTLSIsAdministeredAndMovedBehindHAProxy(t *testing.T) {
 		if !strings.Contains(kept, "server "+node) {
 			t.Fatalf("%s is not listed:\n%s", node, kept)
 		}
-		return startOn(t, "balancer", "haproxy", "-db", "-f", write(t, "haproxy.cfg", kept))
+		return startOn(t, "balancer", "haproxy", "-db", "-f", harness.WriteFile(t, t.TempDir(), "haproxy.cfg", kept))
 	}
 	startOn(t, "n0", program, "namesrv", "-c", fileOf("n0"))
 	for i := range 3 {
@@ -111,19 +96,19 @@ func TestAClusterWithTLSIsAdministeredAndMovedBehindHAProxy(t *testing.T) {
 func checkClient(t *testing.T, c *config.Loaded) {
 	t.Helper()
 	ca, err := os.ReadFile(c.TLS.CAFile)
-	must(t, err)
+	harness.Must(t, err)
 	dialer := tls.Dialer{Config: &tls.Config{RootCAs: x509.NewCertPool()}}
 	dialer.Config.RootCAs.AppendCertsFromPEM(ca)
 	dial := func(ctx context.Context, address string) (net.Conn, error) {
 		return dialer.DialContext(ctx, "tcp", address)
 	}
 	app, err := client.New(client.Options{NameServers: c.Namesrv.Addrs, Broker: c.Brokers[0].Name, Dial: dial})
-	must(t, err)
+	harness.Must(t, err)
 	defer app.Close()
 	if born := addressSeen(t, app); born != "10.0.0.1" {
 		t.Errorf("the broker saw the client at %s", born)
 	}
-	commandtest.Eventually(t, "an admin request is refused", func() bool {
+	harness.Eventually(t, "an admin request is refused", func() bool {
 		_, err := app.Invoke(t.Context(), c.Brokers[0].Peers[0].Client, protocol.CodeUpdateBrokerConfig, nil, nil)
 		return client.IsCode(err, protocol.NoPermission)
 	})

@@ -14,11 +14,11 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/client"
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/cmd/internal/dev"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // balanced returns a cluster on 127.0.0.1 whose members advertise 127.0.0.5.
@@ -64,8 +64,8 @@ func needHAProxy(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")
 	}
-	if err := exec.Command("unshare", "--net", "sh", "-c", "haproxy -v && nft -v && ip -V").Run(); err != nil && os.Getenv("REQUIRE") == "" {
-		t.Skip("needs haproxy, nft, ip and network namespaces: ", err)
+	if err := exec.Command("unshare", "--net", "sh", "-c", "haproxy -v && nft -v && ip -V").Run(); err != nil {
+		harness.Missing(t, "needs haproxy, nft, ip and network namespaces: ", err)
 	}
 }
 
@@ -82,21 +82,13 @@ func isolated(t *testing.T) bool {
 		run(t, "ip", "link", "set", "lo", "up")
 		return true
 	}
-	run(t, "unshare", "--net", "--mount", "env", "ISOLATED_TEST="+t.Name(), "TEST_BINARY="+commandtest.Program(t), os.Args[0], "-test.run="+t.Name())
+	run(t, "unshare", "--net", "--mount", "env", "ISOLATED_TEST="+t.Name(), "TEST_BINARY="+harness.Program(t), os.Args[0], "-test.run="+t.Name())
 	return false
-}
-
-func write(t *testing.T, name, text string) string {
-	file := filepath.Join(t.TempDir(), name)
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return file
 }
 
 // generated returns the file that raftmq generate haproxy makes of a cluster file.
 func generated(t *testing.T, cluster string, flags ...string) string {
-	return write(t, "generated", commandtest.MustRun(t, append([]string{"generate", "haproxy", "-c", cluster}, flags...)...))
+	return harness.WriteFile(t, t.TempDir(), "generated", harness.MustRun(t, append([]string{"generate", "haproxy", "-c", cluster}, flags...)...))
 }
 
 func TestHAProxyAcceptsTheLayoutsOfConfigInit(t *testing.T) {
@@ -110,7 +102,7 @@ func TestHAProxyAcceptsTheLayoutsOfConfigInit(t *testing.T) {
 		"--balancer 127.0.0.5 --hosts 127.0.0.1,127.0.0.1,127.0.0.1",
 		"--balancer fd00::5 --hosts fd00::10,fd00::11,fd00::12",
 	} {
-		cluster := write(t, "cluster.hcl", commandtest.MustRun(t, strings.Fields("config init "+flags)...))
+		cluster := harness.WriteFile(t, t.TempDir(), "cluster.hcl", harness.MustRun(t, strings.Fields("config init "+flags)...))
 		run(t, "haproxy", "-c", "-dW", "-f", generated(t, cluster))
 		run(t, "unshare", "--net", "nft", "-f", generated(t, cluster, "--nftables"))
 	}
@@ -121,20 +113,11 @@ func TestHAProxyPassesOnAddressesAndResetsTheClientsOfAFrozenMember(t *testing.T
 	if !isolated(t) {
 		return
 	}
-	c, dir := balanced(1, 1, commandtest.FreeBase(t)), filepath.Join(commandtest.DataDir(t), "dev")
-	cluster := write(t, "cluster.hcl", string(config.Write(c, config.Writing{Format: "hcl", OnlyChanged: true, Reveal: true})))
+	c, dir := balanced(1, 1, harness.FreeBase(t)), filepath.Join(harness.DataDir(t), "dev")
+	cluster := harness.WriteFile(t, t.TempDir(), "cluster.hcl", string(config.Write(c, config.Writing{Format: "hcl", OnlyChanged: true, Reveal: true})))
 	run(t, "nft", "-f", generated(t, cluster, "--nftables"))
-	haproxy := exec.CommandContext(t.Context(), "haproxy", "-db", "-f", generated(t, cluster))
-	haproxy.Stderr = t.Output()
-	if err := haproxy.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { haproxy.Wait() })
-	t.Cleanup(func() {
-		commandtest.RunAfter(t, "dev", "kill", "n0", "--dir", dir)
-		commandtest.RunAfter(t, "dev", "down", "--dir", dir)
-	})
-	commandtest.MustRun(t, "dev", "up", "-c", cluster, "--dir", dir, "--timeout", commandtest.Patience.String())
+	harness.Start(t, exec.Command("haproxy", "-db", "-f", generated(t, cluster)))
+	harness.NewCluster(t, dir, "").Up("-c", cluster)
 
 	dial := func(ctx context.Context, address string) (net.Conn, error) {
 		return (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 9)}}).DialContext(ctx, "tcp", address)
@@ -150,16 +133,16 @@ func TestHAProxyPassesOnAddressesAndResetsTheClientsOfAFrozenMember(t *testing.T
 
 	var session net.Conn
 	request, _ := remoting.AppendFrame(nil, &remoting.Command{Code: protocol.CodeHeartBeat})
-	commandtest.Eventually(t, "a session reaches the member", func() bool {
+	harness.Eventually(t, "a session reaches the member", func() bool {
 		if session, err = dial(t.Context(), c.Brokers[0].Peers[0].Client); err == nil {
-			session.SetDeadline(time.Now().Add(commandtest.Patience))
+			session.SetDeadline(time.Now().Add(harness.Patience))
 			session.Write(request)
 			_, err = session.Read(make([]byte, 1))
 		}
 		return err == nil
 	})
 	defer session.Close()
-	commandtest.MustRun(t, "dev", "kill", "n0", "--signal", "STOP", "--dir", dir)
+	harness.MustRun(t, "dev", "kill", "n0", "--signal", "STOP", "--dir", dir)
 	if _, err := io.ReadAll(session); !errors.Is(err, syscall.ECONNRESET) {
 		t.Errorf("the session ended with %v, want a reset", err)
 	}
@@ -169,7 +152,7 @@ func TestHAProxyPassesOnAddressesAndResetsTheClientsOfAFrozenMember(t *testing.T
 func addressSeen(t *testing.T, app *client.Client) string {
 	var got client.PullResult
 	var logged string
-	commandtest.Eventually(t, "a message passes through HAProxy", func() bool {
+	harness.Eventually(t, "a message passes through HAProxy", func() bool {
 		sent, err := app.NewProducer(client.ProducerOptions{Group: "p"}).Send(t.Context(), &client.Message{Topic: "T", Body: []byte("x")})
 		if err == nil {
 			got, err = app.NewPullConsumer("c").Pull(t.Context(), client.NewPullRequest(sent.Queue, sent.QueueOffset))

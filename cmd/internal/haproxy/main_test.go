@@ -1,14 +1,9 @@
 package haproxy
 
 import (
-	"os"
 	"testing"
 
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
-func TestMain(m *testing.M) {
-	code := m.Run()
-	commandtest.Clean()
-	os.Exit(code)
-}
+func TestMain(m *testing.M) { harness.Main(m) }

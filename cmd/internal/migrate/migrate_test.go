@@ -1,29 +1,20 @@
 package migrate
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
-	"fmt"
-	"os"
-	"os/exec"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/raftmq/raftmq/client"
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
-func TestMain(m *testing.M) {
-	code := m.Run()
-	commandtest.Clean()
-	os.Exit(code)
-}
+func TestMain(m *testing.M) { harness.Main(m) }
 
 // cluster is a running server with a client of it.
 type cluster struct {
@@ -32,32 +23,13 @@ type cluster struct {
 	*client.Client
 }
 
-// start runs raftmq server. RocketMQ's own brokers are moved by scripts/migration.sh.
+// start runs raftmq server. RocketMQ's own brokers are moved by scripts/migration-check.sh.
 func start(t *testing.T) *cluster {
 	t.Helper()
-	base := commandtest.FreeBase(t)
-	port := func(i int) string { return fmt.Sprint(base + i) }
-	cmd := exec.Command(commandtest.Program(t), "server", "--data", commandtest.DataDir(t), "--namesrv-port", port(0),
-		"--port", port(4), "--raft-port", port(5), "--admin-port", port(6), "--grpc-port", port(7))
-	cmd.Stderr = os.Stderr
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		cmd.Process.Signal(syscall.SIGINT)
-		cmd.Wait()
-	})
-	if line, err := bufio.NewReader(out).ReadString('\n'); err != nil || line != "raftmq is ready.\n" {
-		t.Fatalf("the server says %q, %v", line, err)
-	}
-	c := &cluster{t: t, namesrv: "127.0.0.1:" + port(0)}
-	if c.Client, err = client.New(client.Options{NameServers: []string{c.namesrv}, Timeout: commandtest.Patience}); err != nil {
-		t.Fatal(err)
-	}
+	namesrv := harness.StartServer(t).Namesrv
+	app, err := client.New(client.Options{NameServers: []string{namesrv}, Timeout: harness.Patience})
+	harness.Must(t, err)
+	c := &cluster{t: t, namesrv: namesrv, Client: app}
 	t.Cleanup(func() { c.Close() })
 	return c
 }
@@ -124,7 +96,7 @@ func (c *cluster) reads(group, topic string, upTo offset.Queue) {
 // mirror runs raftmq migrate once.
 func mirror(t *testing.T, from, to *cluster, more ...string) Report {
 	t.Helper()
-	said := commandtest.MustRun(t, append([]string{"migrate", "--from", from.namesrv, "--to", to.namesrv, "-o", "json"}, more...)...)
+	said := harness.MustRun(t, append([]string{"migrate", "--from", from.namesrv, "--to", to.namesrv, "-o", "json"}, more...)...)
 	var r Report
 	if err := json.Unmarshal([]byte(said), &r); err != nil {
 		t.Fatalf("%v in %s", err, said)
@@ -159,7 +131,7 @@ func TestNothingIsLost(t *testing.T) {
 	if _, err := new.Route(ctx, "orders"); err == nil {
 		t.Error("a dry run made the topic")
 	}
-	if r := commandtest.Run(t, "migrate", "--from", old.namesrv, "--to", new.namesrv, "--topic", "ordres"); r.Code != 2 ||
+	if r := harness.Run(t, "migrate", "--from", old.namesrv, "--to", new.namesrv, "--topic", "ordres"); r.Code != 2 ||
 		!strings.Contains(r.Stderr, "no such topic: ordres") {
 		t.Errorf("a topic that is none: %+v", r)
 	}
@@ -225,7 +197,7 @@ func TestOneClusterIsNotTwo(t *testing.T) {
 		t.Skip("starts a server")
 	}
 	c := start(t)
-	if r := commandtest.Run(t, "migrate", "--from", c.namesrv, "--to", c.namesrv); r.Code != 2 || !strings.Contains(r.Stderr, "the same cluster") {
+	if r := harness.Run(t, "migrate", "--from", c.namesrv, "--to", c.namesrv); r.Code != 2 || !strings.Contains(r.Stderr, "the same cluster") {
 		t.Errorf("%+v", r)
 	}
 }
@@ -237,7 +209,7 @@ func TestBacklogOfLiteTopicsAndLightQueuesIsCopied(t *testing.T) {
 	}
 	old, new := start(t), start(t)
 	run := func(c *cluster, args string) string {
-		return commandtest.MustRun(t, append(strings.Fields(args), "-n", c.namesrv)...)
+		return harness.MustRun(t, append(strings.Fields(args), "-n", c.namesrv)...)
 	}
 	for _, args := range []string{
 		"topic create chat --queues 1 --type LITE", "topic create events --queues 1", "group create gateways --lite-parent chat", "group create audit",

@@ -18,6 +18,7 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 func startOne(t *testing.T) *cluster {
@@ -149,11 +150,11 @@ func TestOffsets(t *testing.T) {
 			<-got
 			old.reads("live", topic, 3)
 			run()
-			commandtest.Eventually(t, "the consumer gets 4 again", func() bool { return len(got) > 0 && <-got == "4" })
+			harness.Eventually(t, "the consumer gets 4 again", func() bool { return len(got) > 0 && <-got == "4" })
 		},
 		"ResetsWhileTheMirrorRuns": func(t *testing.T, old, new *cluster, topic string, _ func()) {
 			keepRunning(t, old.Client, new.Client, topic)
-			commandtest.Eventually(t, "the copy", func() bool {
+			harness.Eventually(t, "the copy", func() bool {
 				_, err := new.Route(t.Context(), topic)
 				return err == nil && len(new.unread("a", topic)) == 2
 			})
@@ -161,7 +162,7 @@ func TestOffsets(t *testing.T) {
 				if err := old.Admin().MoveGroupTo(t.Context(), "a", old.queue(topic), to); err != nil {
 					t.Fatal(err)
 				}
-				commandtest.Eventually(t, fmt.Sprint("the reset to ", to), func() bool {
+				harness.Eventually(t, fmt.Sprint("the reset to ", to), func() bool {
 					return slices.Equal(bodies(new.unread("a", topic)), bodies(old.unread("a", topic)))
 				})
 			}
@@ -216,8 +217,8 @@ func guarded(t *testing.T, groups, nodes int, secret string) (c *cluster, dir st
 	t.Helper()
 	started := commandtest.StartCluster(t, commandtest.ClusterOptions{Groups: groups, Nodes: nodes, RaftTimeout: commandtest.StableTimeout})
 	dir, namesrv := started.Dir, started.Namesrv
-	commandtest.MustRun(t, "user", "create", "admin", "--super", "--password-file", secret, "-n", namesrv)
-	commandtest.MustRun(t, "acl", "on", "--yes", "--dir", dir, "--access-key", "admin", "--secret-key-file", secret)
+	harness.MustRun(t, "user", "create", "admin", "--super", "--password-file", secret, "-n", namesrv)
+	harness.MustRun(t, "acl", "on", "--yes", "--dir", dir, "--access-key", "admin", "--secret-key-file", secret)
 	admin, err := client.New(client.Options{NameServers: []string{namesrv}, Timeout: patience, Insist: patience, AccessKey: "admin", SecretKey: "canary"})
 	if err != nil {
 		t.Fatal(err)
@@ -274,9 +275,9 @@ func TestOffsetsSurviveRestartsAndALeaderChange(t *testing.T) {
 	}
 	move(1, "2", "3")
 	move(3)
-	commandtest.MustRun(t, "dev", "kill", "leader", "--dir", dir)
+	harness.MustRun(t, "dev", "kill", "leader", "--dir", dir)
 	commandtest.AwaitLeader(t, dir)
-	commandtest.Eventually(t, "the new leader is in the route", func() bool {
+	harness.Eventually(t, "the new leader is in the route", func() bool {
 		_, err := new.Admin().Groups(t.Context(), "")
 		return err == nil
 	})

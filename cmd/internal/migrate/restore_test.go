@@ -9,6 +9,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/cmd/internal/dev"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // restorable is a dev cluster of one node.
@@ -28,19 +29,19 @@ func startRestorable(t *testing.T) *restorable {
 
 func (c *restorable) up() {
 	c.t.Helper()
-	commandtest.MustRun(c.t, "dev", "up", "--dir", c.dir)
+	harness.MustRun(c.t, "dev", "up", "--dir", c.dir)
 	var err error
 	if c.Client, err = client.New(client.Options{NameServers: []string{c.namesrv}, Timeout: patience, Insist: patience}); err != nil {
 		c.t.Fatal(err)
 	}
 }
 
-func (c *restorable) backup() { commandtest.MustRun(c.t, "backup", "create", c.file, "--dir", c.dir) }
+func (c *restorable) backup() { harness.MustRun(c.t, "backup", "create", c.file, "--dir", c.dir) }
 
 func (c *restorable) restore() {
 	c.t.Helper()
 	c.Close()
-	commandtest.MustRun(c.t, "dev", "down", "--dir", c.dir)
+	harness.MustRun(c.t, "dev", "down", "--dir", c.dir)
 	d, err := dev.Open(c.dir)
 	if err == nil {
 		err = os.RemoveAll(d.Config.MemberDir(d.Config.Nodes()[0], "RaftNode00"))
@@ -48,7 +49,7 @@ func (c *restorable) restore() {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	commandtest.MustRun(c.t, "backup", "restore", c.file, "-c", d.ConfigFile)
+	harness.MustRun(c.t, "backup", "restore", c.file, "-c", d.ConfigFile)
 	c.up()
 }
 

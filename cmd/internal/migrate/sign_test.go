@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/raftmq/raftmq/client"
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 func TestWhatWaitsInRaftmq(t *testing.T) {
@@ -101,7 +101,7 @@ func TestABrokerThatIsDownAtTheRestartIsMissed(t *testing.T) {
 	if r := dryRun(t, old.Client, new.Client, Options{}); givesSign(r) || !strings.Contains(r.line(), "broker broker-a is not registered") {
 		t.Errorf("the new cluster has copies from a broker that is gone: %s", r.line())
 	}
-	said := commandtest.MustRun(t, "migrate", "--from", old.addr, "--to", new.namesrv, "--dry-run", "--ignore-broker", "broker-a")
+	said := harness.MustRun(t, "migrate", "--from", old.addr, "--to", new.namesrv, "--dry-run", "--ignore-broker", "broker-a")
 	if strings.Contains(said, "unknown") {
 		t.Errorf("with --ignore-broker: %s", said)
 	}

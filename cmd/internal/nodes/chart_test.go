@@ -17,7 +17,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // manifest has what the test needs of a ConfigMap, a StatefulSet and a Job.
@@ -74,7 +74,7 @@ func (r *release) render(nodes int) map[string]manifest {
 		if err := documents.Decode(&m); errors.Is(err, io.EOF) {
 			return all
 		} else {
-			r.must(err)
+			harness.Must(r.t, err)
 		}
 		all[m.Kind+" "+jobSuffix.ReplaceAllString(m.Metadata.Name, "")] = m
 	}
@@ -85,7 +85,7 @@ func (r *release) runJob(job manifest) {
 	pod := job.Spec.Template.Spec
 	for _, container := range slices.Concat(pod.InitContainers, pod.Containers) {
 		for failures := 0; ; failures++ {
-			if result := commandtest.Run(r.t, container.Args...); result.Code == 0 {
+			if result := harness.Run(r.t, container.Args...); result.Code == 0 {
 				break
 			} else if failures == 3 {
 				r.t.Fatalf("%v: %+v", container.Args, result)
@@ -102,8 +102,9 @@ func (r *release) upgrade(nodes int) {
 	}
 	// Pods listen for admin requests on all interfaces. These processes share their interfaces, so each gets its own
 	// address.
-	r.write("cluster.yaml", peerID.ReplaceAllString(manifests["ConfigMap mq"].Data["cluster.yaml"], fmt.Sprintf("$0\n${1}admin: 127.0.0.1$2:%d", r.other)))
-	r.write("nodes", manifests["ConfigMap mq"].Data["nodes"])
+	file := peerID.ReplaceAllString(manifests["ConfigMap mq"].Data["cluster.yaml"], fmt.Sprintf("$0\n${1}admin: 127.0.0.1$2:%d", r.other))
+	harness.WriteFile(r.t, r.dir, "cluster.yaml", file)
+	harness.WriteFile(r.t, r.dir, "nodes", manifests["ConfigMap mq"].Data["nodes"])
 	set := manifests["StatefulSet mq"].Spec
 	for i := max(r.pods, set.Replicas) - 1; i >= 0; i-- {
 		pod := fmt.Sprint("mq-", i)
@@ -131,9 +132,9 @@ func TestScalingTheChartAddsAndRemovesNodes(t *testing.T) {
 		t.Skip("needs helm")
 	}
 	for _, name := range []string{"raft.secret", "namesrv.secret", "admin.token"} {
-		c.write(name, "the test's own "+name)
+		harness.WriteFile(c.t, c.dir, name, "the test's own "+name)
 	}
-	r := &release{cluster: c, client: commandtest.FreeBase(t), raft: commandtest.FreeBase(t), other: commandtest.FreeBase(t)}
+	r := &release{cluster: c, client: harness.FreeBase(t), raft: harness.FreeBase(t), other: harness.FreeBase(t)}
 	r.upgrade(3)
 	c.run("topic", "create", "orders")
 	c.run("topic", "produce", "orders", "-m", "before")

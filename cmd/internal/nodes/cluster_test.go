@@ -4,18 +4,16 @@ package nodes
 
 import (
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/internal/nodes/layout"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 var processes = flag.Bool("processes", false, "run the tests with real processes, which take minutes")
@@ -23,10 +21,7 @@ var processes = flag.Bool("processes", false, "run the tests with real processes
 // patience is far more than any step takes on a busy machine.
 const patience = 10 * time.Minute
 
-func TestMain(m *testing.M) {
-	defer commandtest.Clean()
-	m.Run()
-}
+func TestMain(m *testing.M) { harness.Main(m) }
 
 // cluster is processes of the real program.
 type cluster struct {
@@ -34,64 +29,30 @@ type cluster struct {
 	dir     string
 	file    string
 	login   []string // flags for every command
-	running map[string]*exec.Cmd
+	running map[string]*harness.Process
 }
 
 func newCluster(t *testing.T) *cluster {
 	if !*processes {
 		t.Skip("needs -processes")
 	}
-	c := &cluster{t: t, dir: commandtest.DataDir(t), running: map[string]*exec.Cmd{}}
-	c.file = filepath.Join(c.dir, "cluster.yaml")
-	t.Cleanup(func() {
-		for name := range c.running {
-			c.kill(name)
-		}
-		logs, _ := filepath.Glob(filepath.Join(c.dir, "*.log"))
-		for _, log := range logs {
-			if text, _ := os.ReadFile(log); t.Failed() {
-				t.Logf("%s ends with:\n%s", log, text[max(0, len(text)-6000):])
-			}
-		}
-	})
-	return c
+	dir := harness.DataDir(t)
+	return &cluster{t: t, dir: dir, file: filepath.Join(dir, "cluster.yaml"), running: map[string]*harness.Process{}}
 }
 
-func (c *cluster) must(err error) {
-	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
-}
-
-func (c *cluster) write(name, text string) string {
-	c.t.Helper()
-	name = filepath.Join(c.dir, name)
-	c.must(os.WriteFile(name, []byte(text), 0o600))
-	return name
-}
-
-// start runs the program in a process group of its own, with further environment variables.
+// start runs the program with further environment variables.
 func (c *cluster) start(name string, env []string, args ...string) {
 	c.t.Helper()
-	log, err := os.OpenFile(filepath.Join(c.dir, name+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	c.must(err)
-	defer log.Close()
-	cmd := exec.Command(commandtest.Program(c.t), args...)
-	cmd.Stdout, cmd.Stderr, cmd.Env, cmd.SysProcAttr = log, log, append(os.Environ(), env...), &syscall.SysProcAttr{Setpgid: true}
-	c.must(cmd.Start())
-	c.running[name] = cmd
+	cmd := harness.Command(c.t, args...)
+	cmd.Env = append(cmd.Env, env...)
+	c.running[name] = harness.Start(c.t, cmd)
 }
 
-func (c *cluster) kill(name string) {
-	_ = syscall.Kill(-c.running[name].Process.Pid, syscall.SIGKILL) // it may have ended
-	_ = c.running[name].Wait()
-	delete(c.running, name)
-}
+func (c *cluster) kill(name string) { c.running[name].Kill() }
 
-func (c *cluster) try(args ...string) commandtest.Result {
+func (c *cluster) try(args ...string) harness.Result {
 	c.t.Helper()
-	return commandtest.Run(c.t, append(append(args, "-c", c.file), c.login...)...)
+	return harness.Run(c.t, append(append(args, "-c", c.file), c.login...)...)
 }
 
 // run repeats a command until it succeeds.
@@ -109,24 +70,17 @@ func (c *cluster) run(args ...string) (stdout string) {
 
 func (c *cluster) until(problem func() string) {
 	c.t.Helper()
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	for end, last := time.Now().Add(patience), ""; ; <-tick.C {
-		why := problem()
-		if why == "" {
-			return
-		} else if time.Now().After(end) {
-			c.t.Fatal(why)
-		} else if why != last {
-			c.t.Log("waiting:", why)
+	harness.Must(c.t, harness.Retry(patience, func() error {
+		if why := problem(); why != "" {
+			return errors.New(why)
 		}
-		last = why
-	}
+		return nil
+	}))
 }
 
 func (c *cluster) status() (s layout.Status) {
 	c.t.Helper()
-	c.must(json.Unmarshal([]byte(c.run("node", "list", "-o", "json")), &s))
+	harness.Must(c.t, json.Unmarshal([]byte(c.run("node", "list", "-o", "json")), &s))
 	return s
 }
 

@@ -13,10 +13,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/console"
 	"github.com/raftmq/raftmq/internal/nodes/layout"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 const (
@@ -28,20 +29,10 @@ const (
 // startFileNodes writes a cluster file with all broker groups on n0, n1 and n2, starts them, and returns the address of
 // the NameServer.
 func (c *cluster) startFileNodes(groups int, settings string) (namesrv string) {
-	namesrv = commandtest.FreeAddress(c.t)
-	text := fmt.Sprintf("data_dir: data\n%s\ngrpc: {listen: \"\"}\nnamesrv: {listen: %q, addrs: [%[2]q], doors: 0}\nbroker:\n", settings, namesrv)
-	bases := []int{commandtest.FreeBase(c.t), commandtest.FreeBase(c.t), commandtest.FreeBase(c.t)}
-	for g := range groups {
-		text += fmt.Sprintf("  - name: g%d\n    raft: {secret_file: raft.secret, heartbeat_timeout: 5s, election_timeout: 5s, lease_timeout: 5s}\n", g)
-		text += "    store: {commitlog_file_size: 16MiB, disk_reserve: 16MiB}\n    peer:\n"
-		for n, base := range bases {
-			text += fmt.Sprintf("      - {id: n%d, client: \"127.0.0.1:%d\", raft: \"127.0.0.1:%d\", admin: \"127.0.0.1:%d\"}\n", n, base+10*g+2, base+10*g+3, base+4)
-		}
-	}
-	c.write("cluster.yaml", text)
-	c.write("raft.secret", "the Raft secret of the test")
+	top := "data_dir = \"data\"\n" + settings
+	c.file, namesrv = harness.ClusterFile{Groups: groups, RaftTimeout: 5 * time.Second, Top: top, Namesrv: "doors = 0"}.Write(c.t, c.dir)
 	c.start("namesrv", nil, "namesrv", "-c", c.file)
-	for n := range bases {
+	for n := range 3 {
 		c.startNode(fmt.Sprint("n", n))
 	}
 	return namesrv
@@ -53,7 +44,7 @@ func (c *cluster) startNode(name string, args ...string) {
 
 // addNode adds a node, and starts it with the addresses that the command prints.
 func (c *cluster) addNode(name string, args ...string) {
-	out := c.run(append([]string{"node", "add", name, "--host", "127.0.0.1", "--port", fmt.Sprint(commandtest.FreeBase(c.t))}, args...)...)
+	out := c.run(append([]string{"node", "add", name, "--host", "127.0.0.1", "--port", fmt.Sprint(harness.FreeBase(c.t))}, args...)...)
 	c.startNode(name, "--join", regexp.MustCompile(`--join (\S+)`).FindStringSubmatch(out)[1])
 }
 
@@ -64,11 +55,11 @@ type counts struct{ Acknowledged, Failed, Missing, Repeated, Reordered int }
 func (c *cluster) startLoad(namesrv string) (now, finish func() counts) {
 	cmd := exec.CommandContext(c.t.Context(), javaScript, javaVersion, namesrv, "backlog", "orders", "billing", "shop", password)
 	in, err := cmd.StdinPipe()
-	c.must(err)
+	harness.Must(c.t, err)
 	out, err := cmd.StdoutPipe()
-	c.must(err)
+	harness.Must(c.t, err)
 	cmd.Stderr = c.t.Output()
-	c.must(cmd.Start())
+	harness.Must(c.t, cmd.Start())
 	c.t.Cleanup(func() { _ = cmd.Wait() }) // the end of the test has killed it
 	lines := bufio.NewScanner(out)
 	read := func() (n counts) {
@@ -88,7 +79,7 @@ func TestNineGroupsGoToSixNodesAndBack(t *testing.T) {
 	if out, err := exec.Command(javaScript, javaVersion, "build").CombinedOutput(); err != nil {
 		t.Fatalf("build the Java clients: %v\n%s", err, out)
 	}
-	namesrv, secret := c.startFileNodes(9, ""), c.write("password", password)
+	namesrv, secret := c.startFileNodes(9, ""), harness.WriteFile(c.t, c.dir, "password", password)
 	c.awaitEven(3, 9)
 	c.run("topic", "create", "orders", "--queues", "2")
 	c.run("user", "create", "admin", "--super", "--password-file", secret, "--timeout", "5m")
@@ -96,7 +87,7 @@ func TestNineGroupsGoToSixNodesAndBack(t *testing.T) {
 	c.run("user", "create", "shop", "--password-file", secret, "--timeout", "5m")
 	c.run("acl", "allow", "shop", "pub,sub", "Topic:orders", "Group:billing")
 	c.run("acl", "on", "--yes")
-	if r := commandtest.Run(t, "node", "add", "n3", "--host", "127.0.0.1", "-c", c.file, "--access-key", "shop", "--secret-key-file", secret); r.Code == 0 {
+	if r := harness.Run(t, "node", "add", "n3", "--host", "127.0.0.1", "-c", c.file, "--access-key", "shop", "--secret-key-file", secret); r.Code == 0 {
 		t.Fatal("a tenant has added a node")
 	}
 	now, finish := c.startLoad(namesrv)
@@ -153,7 +144,7 @@ func TestNineGroupsGoToSixNodesAndBack(t *testing.T) {
 // the cluster file.
 func TestToolsWorkWhenNoNodeOfTheFileIsLeft(t *testing.T) {
 	c := newCluster(t)
-	c.startFileNodes(2, "linger: 1s")
+	c.startFileNodes(2, `linger = "1s"`)
 	c.run("topic", "create", "orders")
 	c.run("topic", "produce", "orders", "-m", "before")
 	for i, zone := range []string{"a", "b", "c"} {
@@ -166,7 +157,7 @@ func TestToolsWorkWhenNoNodeOfTheFileIsLeft(t *testing.T) {
 	for _, name := range []string{"n0", "n1", "n2"} {
 		c.kill(name)
 	}
-	c.run("cluster", "add-group", "g2", "--nodes", "n3,n4,n5")
+	c.run("cluster", "add-group", "added", "--nodes", "n3,n4,n5")
 	c.awaitEven(3, 3)
 	c.run("topic", "create", "orders")
 
@@ -184,7 +175,7 @@ func TestToolsWorkWhenNoNodeOfTheFileIsLeft(t *testing.T) {
 		c.startNode(name) // from its cached layout alone
 	}
 	var members []console.NodeMember
-	c.must(json.Unmarshal([]byte(c.run("cluster", "status", "-o", "json")), &members))
+	harness.Must(c.t, json.Unmarshal([]byte(c.run("cluster", "status", "-o", "json")), &members))
 	if len(members) != 9 {
 		t.Errorf("the status has %d members: %+v", len(members), members)
 	}

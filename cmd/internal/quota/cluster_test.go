@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // The topic is in one of two broker groups, and its quota reaches both.
@@ -36,8 +37,8 @@ func TestQuotasOfACluster(t *testing.T) {
 		{"quota delete Group:billing", 0, "quota of Group:billing deleted"},
 		{"quota list", 0, "NOTE Topic:orders"},
 	} {
-		args := append(strings.Fields(step.line), "-n", c.Namesrv, "--timeout", commandtest.Patience.String())
-		r := commandtest.Run(t, args...)
+		args := append(strings.Fields(step.line), "-n", c.Namesrv, "--timeout", harness.Patience.String())
+		r := harness.Run(t, args...)
 		if said := strings.Join(strings.Fields(r.Stdout+r.Stderr), " "); r.Code != step.code || !strings.Contains(said, step.says) {
 			t.Errorf("%s: code %d, want %d with %q:\n%s", step.line, r.Code, step.code, step.says, r.Stdout+r.Stderr)
 		}

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // A peer counts as stopped only if its Raft port refuses connections.
@@ -17,7 +17,7 @@ func TestOnlyARefusedConnectionMeansStopped(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer living.Close()
-	ended, err := net.Listen("tcp", commandtest.FreeAddress(t)) // nobody else takes this port once it is closed
+	ended, err := net.Listen("tcp", harness.FreeAddress(t)) // nobody else takes this port once it is closed
 	if err != nil {
 		t.Fatal(err)
 	}

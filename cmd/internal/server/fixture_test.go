@@ -21,6 +21,7 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/cmd/internal/invocation"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 type readyLine struct{ Namesrv, Broker, GRPC, Admin, Data string }
@@ -70,7 +71,7 @@ func wantQueues(t *testing.T, c *client.Client, topic string, queues int32) {
 }
 
 func TestEphemeralServerOnFreePorts(t *testing.T) {
-	parent := commandtest.DataDir(t)
+	parent := harness.DataDir(t)
 	environ := []string{"RAFTMQ_DATA_DIR=" + parent, topicsVariable + "=overridden", groupsVariable + "=billing, audit"}
 	ready, stop := startServer(t, environ, "--ephemeral", "--topic", "orders,refunds:2:FIFO")
 	c := connect(t, client.Options{NameServers: []string{ready.Namesrv}})
@@ -105,7 +106,7 @@ func TestEphemeralServerOnFreePorts(t *testing.T) {
 }
 
 func TestExistingTopicsAreNotChanged(t *testing.T) {
-	data := commandtest.DataDir(t)
+	data := harness.DataDir(t)
 	_, stop := startServer(t, nil, "--data", data, "--topic", "orders:4")
 	stop()
 	ready, _ := startServer(t, nil, "--data", data, "--topic", "orders:2")
@@ -123,7 +124,7 @@ func TestAdvertisedAddressIsReadFromAFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "address")
 	written := make(chan error, 1)
 	go func() { written <- os.WriteFile(file, fmt.Appendln(nil, mapped.Addr()), 0o600) }()
-	ready, _ := startServer(t, nil, "--ephemeral", "--data", commandtest.DataDir(t), "--advertise", "@"+file, "--topic", "orders", "--group", "billing")
+	ready, _ := startServer(t, nil, "--ephemeral", "--data", harness.DataDir(t), "--advertise", "@"+file, "--topic", "orders", "--group", "billing")
 	if err := <-written; err != nil {
 		t.Fatal(err)
 	}

@@ -24,52 +24,46 @@ import (
 	"github.com/raftmq/raftmq/namesrv"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/protocol"
+	"github.com/raftmq/raftmq/test/harness"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // startMember runs a broker group of one member in this process, and archives three messages of the topic orders. It
 // returns the member and its admin port.
 func startMember(t *testing.T, store *memstore.Store) (*broker.Broker, string) {
 	listen := func() net.Listener {
 		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		must(t, err)
+		harness.Must(t, err)
 		return ln
 	}
 	ctx, routes, clients, raft, admin := t.Context(), listen(), listen(), listen(), listen()
 	nameServers := []string{routes.Addr().String()}
 	names, err := namesrv.New(namesrv.Options{Listener: routes, ReadyAfter: -1})
-	must(t, err)
+	harness.Must(t, err)
 	b, err := broker.New(broker.Options{
 		Cluster: "c", Name: "g", Node: "n0", Advertise: clients.Addr().String(), Listener: clients, NameServers: nameServers,
 		FS: vfs.NewMem(), Dir: "/data", RealDir: vfs.MemDir(t), Tier: broker.TierOptions{Store: store},
 		Raft: raftlog.Options{Listener: raft, Secret: []byte("the Raft secret of g"), SegmentBytes: 4 << 20,
 			Peers: []raftlog.Peer{{Name: "n0", Address: raft.Addr().String()}}},
 	})
-	must(t, err)
+	harness.Must(t, err)
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
 	for _, run := range []func(context.Context) error{names.Run, b.Run, console.New(console.Options{Listener: admin, Brokers: []console.Member{b}}).Run} {
 		running.Go(func() { _ = run(ctx) }) // one that ends early fails the commands
 	}
-	commandtest.Eventually(t, "the tier is on", func() bool { return b.Status().Tier.State == "on" })
-	c, err := client.New(client.Options{NameServers: nameServers, Timeout: commandtest.Patience})
-	must(t, err)
+	harness.Eventually(t, "the tier is on", func() bool { return b.Status().Tier.State == "on" })
+	c, err := client.New(client.Options{NameServers: nameServers, Timeout: harness.Patience})
+	harness.Must(t, err)
 	defer c.Close()
-	must(t, c.Admin().CreateTopicAt(ctx, clients.Addr().String(), client.TopicSpec{Name: "orders", ReadQueues: 1}))
-	producer := c.NewProducer(client.ProducerOptions{RetryFor: commandtest.Patience})
+	harness.Must(t, c.Admin().CreateTopicAt(ctx, clients.Addr().String(), client.TopicSpec{Name: "orders", ReadQueues: 1}))
+	producer := c.NewProducer(client.ProducerOptions{RetryFor: harness.Patience})
 	for range 3 {
 		_, err := producer.SendTo(ctx, client.Queue{Topic: "orders", Broker: "g"}, &client.Message{Topic: "orders", Body: []byte("x")})
-		must(t, err)
+		harness.Must(t, err)
 	}
 	boundary, err := b.Boundary(ctx)
-	must(t, err)
-	commandtest.Eventually(t, "the messages are archived", func() bool { return b.State().Archive().Boundary >= boundary })
+	harness.Must(t, err)
+	harness.Eventually(t, "the messages are archived", func() bool { return b.State().Archive().Boundary >= boundary })
 	return b, admin.Addr().String()
 }
 
@@ -97,7 +91,7 @@ func TestAnOperatorFindsAndSkipsAMissingObject(t *testing.T) {
 	step("skip --yes "+object, 1, "no damage was found")
 	step("skip --yes nonsense", 1, "has no object nonsense")
 
-	must(t, store.Delete(t.Context(), object))
+	harness.Must(t, store.Delete(t.Context(), object))
 	store.SetFaults(func(r memstore.Request) (f memstore.Fault) { // so that the repair does not end
 		if r.Method == "Put" && strings.Contains(r.Name, "/data-") {
 			f.Delay = time.Hour
@@ -124,12 +118,12 @@ func TestAnOperatorFindsAndSkipsAMissingObject(t *testing.T) {
 	step("verify", 1, "there is no archive to check")
 
 	for _, change := range []string{"skipped an archived object", "took over the archive", "discarded the archive"} {
-		commandtest.Eventually(t, "the audit log says: "+change, func() bool {
+		harness.Eventually(t, "the audit log says: "+change, func() bool {
 			resp, err := http.Get("http://" + admin + "/v1/groups/g/events")
-			must(t, err)
+			harness.Must(t, err)
 			defer resp.Body.Close()
 			events, err := io.ReadAll(resp.Body)
-			must(t, err)
+			harness.Must(t, err)
 			return strings.Contains(string(events), change)
 		})
 	}
@@ -138,17 +132,17 @@ func TestAnOperatorFindsAndSkipsAMissingObject(t *testing.T) {
 func TestAnInterruptedVerificationContinues(t *testing.T) {
 	store := &memstore.Store{}
 	b, admin := startMember(t, store)
-	c, err := client.New(client.Options{NameServers: []string{admin}, Timeout: commandtest.Patience}) // it asks for no route
-	must(t, err)
+	c, err := client.New(client.Options{NameServers: []string{admin}, Timeout: harness.Patience}) // it asks for no route
+	harness.Must(t, err)
 	defer c.Close()
 	_, err = c.Invoke(t.Context(), b.Status().Address, protocol.CodeSendMessage, &protocol.SendMessageHeader{Topic: "orders"}, []byte("x"))
-	must(t, err)
+	harness.Must(t, err)
 	boundary, err := b.Boundary(t.Context())
-	must(t, err)
-	commandtest.Eventually(t, "a further interval is archived", func() bool { return b.State().Archive().Boundary >= boundary })
+	harness.Must(t, err)
+	harness.Eventually(t, "a further interval is archived", func() bool { return b.State().Archive().Boundary >= boundary })
 	intervals, file := b.State().Archive().Intervals, filepath.Join(t.TempDir(), "progress")
 	first, last := intervals[0].Upload.String(), intervals[len(intervals)-1].Upload.String()
-	verify := func(down string) commandtest.Result {
+	verify := func(down string) harness.Result {
 		var slowed atomic.Bool
 		store.SetFaults(func(r memstore.Request) (f memstore.Fault) {
 			if strings.Contains(r.Name, down) {

@@ -2,7 +2,6 @@ package upgrade
 
 import (
 	"encoding/json"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -11,13 +10,10 @@ import (
 	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/cmd/internal/dev"
 	"github.com/raftmq/raftmq/console"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
-func TestMain(m *testing.M) {
-	code := m.Run()
-	commandtest.Clean()
-	os.Exit(code)
-}
+func TestMain(m *testing.M) { harness.Main(m) }
 
 // TestDrain drains members of a real group as far as that lasts: it never takes one that the majority needs.
 func TestDrain(t *testing.T) {
@@ -25,7 +21,7 @@ func TestDrain(t *testing.T) {
 	leader := func() string { return commandtest.AwaitLeader(t, dir) }
 	refused := func(node, why string) {
 		t.Helper()
-		if r := commandtest.Run(t, "node", "drain", node, "--dir", dir); r.Code != command.ExitUnhealthy ||
+		if r := harness.Run(t, "node", "drain", node, "--dir", dir); r.Code != command.ExitUnhealthy ||
 			!strings.Contains(r.Stderr, why) || !strings.Contains(r.Stderr, "nothing was changed") {
 			t.Errorf("drain of %s: %+v", node, r)
 		}
@@ -36,7 +32,7 @@ func TestDrain(t *testing.T) {
 		Node string
 		Safe bool
 	}
-	if err := json.Unmarshal([]byte(commandtest.MustRun(t, "node", "drain", first, "--dir", dir, "-o", "json")), &said); err != nil ||
+	if err := json.Unmarshal([]byte(harness.MustRun(t, "node", "drain", first, "--dir", dir, "-o", "json")), &said); err != nil ||
 		said.Node != first || !said.Safe {
 		t.Errorf("drain of the leader: %+v, %v", said, err)
 	}
@@ -44,18 +40,18 @@ func TestDrain(t *testing.T) {
 	if second == first {
 		t.Errorf("%s is drained and leads", first)
 	}
-	if out := commandtest.MustRun(t, "cluster", "status", "--dir", dir); strings.Count(out, "drained") != 1 {
+	if out := harness.MustRun(t, "cluster", "status", "--dir", dir); strings.Count(out, "drained") != 1 {
 		t.Errorf("cluster status:\n%s", out)
 	}
 	refused(second, "is drained or being stopped")
-	if r := commandtest.Run(t, "raft", "remove-peer", second, "--dir", dir); r.Code == 0 || !strings.Contains(r.Stderr, "is drained or being stopped") {
+	if r := harness.Run(t, "raft", "remove-peer", second, "--dir", dir); r.Code == 0 || !strings.Contains(r.Stderr, "is drained or being stopped") {
 		t.Errorf("removal of %s while %s is drained: %+v", second, first, r)
 	}
-	commandtest.MustRun(t, "node", "drain", first, "--undo", "--dir", dir)
+	harness.MustRun(t, "node", "drain", first, "--undo", "--dir", dir)
 
-	commandtest.MustRun(t, "dev", "kill", "follower", "--dir", dir)
+	harness.MustRun(t, "dev", "kill", "follower", "--dir", dir)
 	refused(leader(), "RaftNode00 would stop without it")
-	if out := commandtest.Run(t, "cluster", "status", "--dir", dir); strings.Contains(out.Stdout, "drained") {
+	if out := harness.Run(t, "cluster", "status", "--dir", dir); strings.Contains(out.Stdout, "drained") {
 		t.Errorf("after a drain that was refused:\n%s", out.Stdout)
 	}
 }
@@ -72,7 +68,7 @@ func TestDrainsAtTheSameMoment(t *testing.T) {
 	var wg sync.WaitGroup
 	for g, group := range d.Config.Brokers {
 		for i := range codes[g] {
-			wg.Go(func() { codes[g][i] = commandtest.Run(t, "node", "drain", group.Peers[i].ID, "--dir", dir).Code })
+			wg.Go(func() { codes[g][i] = harness.Run(t, "node", "drain", group.Peers[i].ID, "--dir", dir).Code })
 		}
 	}
 	wg.Wait()
@@ -94,7 +90,7 @@ func TestDrainsAtTheSameMoment(t *testing.T) {
 		}
 		ports = append(ports, port)
 	}
-	commandtest.Eventually(t, "both nodes say that the other one is drained", func() bool {
+	harness.Eventually(t, "both nodes say that the other one is drained", func() bool {
 		for _, port := range ports {
 			if now, err := port.Drained(t.Context()); err != nil || now.Safe || !strings.Contains(strings.Join(now.Waits, " "), "is drained or being stopped") {
 				return false

@@ -20,6 +20,7 @@ import (
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/namesrv"
 	"github.com/raftmq/raftmq/raftlog"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 var (
@@ -80,7 +81,7 @@ func send(b *testing.B, members []*broker.Broker, cl *client.Client) (all, uploa
 	}
 	producer := cl.NewProducer(client.ProducerOptions{RetryFor: time.Minute})
 	_, err := producer.Send(b.Context(), &client.Message{Topic: "load", Body: bodies[:1]})
-	must(b, err)
+	harness.Must(b, err)
 	all, duringUpload := make([]time.Duration, b.N), make([]bool, b.N)
 	var answered sync.WaitGroup
 	var failure atomic.Pointer[error]
@@ -123,16 +124,9 @@ func isUploading(members []*broker.Broker) bool {
 	return archive != nil && len(boundaries) > 0 && boundaries[len(boundaries)-1].Index > archive.Boundary
 }
 
-func must(b *testing.B, err error) {
-	b.Helper()
-	if err != nil {
-		b.Fatal(err)
-	}
-}
-
 func listen(b *testing.B) net.Listener {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	must(b, err)
+	harness.Must(b, err)
 	return ln
 }
 
@@ -143,7 +137,7 @@ func start(b *testing.B, store objectstore.Store) (members []*broker.Broker, cl 
 	b.Cleanup(running.Wait)
 	nameServer := listen(b)
 	server, err := namesrv.New(namesrv.Options{Listener: nameServer, ReadyAfter: -1})
-	must(b, err)
+	harness.Must(b, err)
 	running.Go(func() { _ = server.Run(b.Context()) })
 	nameServers := []string{nameServer.Addr().String()}
 
@@ -159,20 +153,20 @@ func start(b *testing.B, store objectstore.Store) (members []*broker.Broker, cl 
 			BoundaryBytes: *boundary << 20, Tier: broker.TierOptions{Store: store, UploadRate: *uploadRate << 20},
 			Raft: raftlog.Options{Listener: raftListeners[i], Peers: peers, Secret: []byte("secret of the benchmark"), SegmentBytes: 64 << 20, ReserveBytes: 64 << 20},
 		})
-		must(b, err)
+		harness.Must(b, err)
 		running.Go(func() { _ = member.Run(b.Context()) })
 		members = append(members, member)
 	}
 	ready, cancel := context.WithTimeout(b.Context(), time.Minute)
 	defer cancel()
-	must(b, wait.Until(ready, func() bool {
+	harness.Must(b, wait.Until(ready, func() bool {
 		return !slices.ContainsFunc(members, func(m *broker.Broker) bool {
 			s := m.Status()
 			return !s.Serving || s.NameServers[nameServers[0]] != "ok" || (store != nil && s.Tier.State != "on")
 		})
 	}))
 	cl, err = client.New(client.Options{NameServers: nameServers})
-	must(b, err)
+	harness.Must(b, err)
 	b.Cleanup(func() { cl.Close() })
 	return members, cl
 }

@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // plants are secrets, each of which stands in one place that a bundle is made from.
@@ -72,15 +72,6 @@ func bundleOf(t *testing.T, environ []string, args ...string) (map[string]string
 	return unpack(t, name), out.String()
 }
 
-func write(t *testing.T, dir, name, text string) string {
-	t.Helper()
-	file := filepath.Join(dir, name)
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return file
-}
-
 // TestNoSecretGetsIn: each secret is also said by a member, in a page that it is asked for, and stands in a log.
 func TestNoSecretGetsIn(t *testing.T) {
 	var everything strings.Builder
@@ -102,8 +93,8 @@ func TestNoSecretGetsIn(t *testing.T) {
 	}))
 	t.Cleanup(member.Close)
 	dir := t.TempDir()
-	write(t, dir, "namesrv.secret", plants["secret file"]+"\n")
-	write(t, dir, "admin.token", plants["token file"])
+	harness.WriteFile(t, dir, "namesrv.secret", plants["secret file"]+"\n")
+	harness.WriteFile(t, dir, "admin.token", plants["token file"])
 	cluster := fmt.Sprintf(`data_dir = %q
 namesrv {
   addrs = ["127.0.0.1:1"]
@@ -123,8 +114,8 @@ broker "g" {
 	environ := []string{"RAFTMQ_LOG_LEVEL=info", "DB_PASSWORD=" + plants["environment"], "NAMESRV_ADDR=http://bob:" + plants["address"] + "@host:1", "PWD=" + dir}
 	for name, text := range map[string]string{"a cluster file": cluster, "one that cannot be loaded": cluster + "sekret = \"" + plants["a misspelt key"] + "\""} {
 		t.Run(name, func(t *testing.T) {
-			files, said := bundleOf(t, environ, "-c", write(t, dir, "cluster.hcl", text), "--admin", strings.TrimPrefix(member.URL, "http://"),
-				"--token-file", write(t, dir, "other.token", plants["--token-file"]), "--log", write(t, dir, "broker.log", log))
+			files, said := bundleOf(t, environ, "-c", harness.WriteFile(t, dir, "cluster.hcl", text), "--admin", strings.TrimPrefix(member.URL, "http://"),
+				"--token-file", harness.WriteFile(t, dir, "other.token", plants["--token-file"]), "--log", harness.WriteFile(t, dir, "broker.log", log))
 			files["what was printed"] = said
 			for file, text := range files {
 				for place, secret := range plants {
@@ -152,7 +143,7 @@ broker "g" {
 
 // TestABundleOfADeadCluster: nothing answers, which the bundle says.
 func TestABundleOfADeadCluster(t *testing.T) {
-	files, said := bundleOf(t, nil, "--admin", commandtest.FreeAddress(t))
+	files, said := bundleOf(t, nil, "--admin", harness.FreeAddress(t))
 	if !strings.Contains(files["missing.txt"], "refused") || !strings.Contains(said, "not included: cluster.json: ") || files["machine.txt"] == "" {
 		t.Errorf("%v\n%s", files["missing.txt"], said)
 	}

@@ -5,13 +5,13 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // TestACrashDoesNotStopTheUnit: systemd kills a unit that has said STOPPING=1 when its time to stop is over, though it
 // serves again.
 func TestACrashDoesNotStopTheUnit(t *testing.T) {
-	environ, said := commandtest.SystemdSocket(t)
+	environ, said := harness.SystemdSocket(t)
 	_, stop, _ := supervised(t, "fails while it serves", environ)
 	starts := 0
 	for starts < 3 {
@@ -23,9 +23,9 @@ func TestACrashDoesNotStopTheUnit(t *testing.T) {
 	}
 	stop()
 
-	environ, said = commandtest.SystemdSocket(t)
+	environ, said = harness.SystemdSocket(t)
 	address, stop, _ := supervised(t, "child", environ)
-	commandtest.Eventually(t, "the child answers", func() bool {
+	harness.Eventually(t, "the child answers", func() bool {
 		c, err := net.Dial("tcp", address)
 		if err != nil {
 			return false

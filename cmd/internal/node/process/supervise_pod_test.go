@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -15,10 +14,10 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/cmd/internal/dev"
 	"github.com/raftmq/raftmq/cmd/internal/invocation"
 	"github.com/raftmq/raftmq/cmd/internal/node/pod"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 type testPod struct {
@@ -28,14 +27,7 @@ type testPod struct {
 }
 
 func newTestPod(t *testing.T) *testPod {
-	return &testPod{t, pod.SwitchOf(filepath.Join(t.TempDir(), "n0")), commandtest.FreeAddress(t), commandtest.FreeAddress(t)}
-}
-
-func (p *testPod) must(err error) {
-	p.t.Helper()
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	return &testPod{t, pod.SwitchOf(filepath.Join(t.TempDir(), "n0")), harness.FreeAddress(t), harness.FreeAddress(t)}
 }
 
 // startContainer runs a supervisor until end is called.
@@ -53,11 +45,6 @@ func (p *testPod) startContainer(environ ...string) (end func() error) {
 	return end
 }
 
-func (p *testPod) acceptsClients() bool {
-	c, err := net.Dial("tcp", p.client)
-	return err == nil && c.Close() == nil
-}
-
 func (p *testPod) probe(path string) int {
 	resp, err := http.Get("http://" + p.admin + path)
 	if err != nil {
@@ -69,8 +56,8 @@ func (p *testPod) probe(path string) int {
 
 func (p *testPod) awaitOff() {
 	p.t.Helper()
-	commandtest.Eventually(p.t, "the supervisor answers the probes", func() bool { return p.probe("/healthz") == http.StatusOK })
-	if got := fmt.Sprint(p.probe("/startupz"), p.probe("/readyz?pod"), p.probe("/v1/status"), p.acceptsClients()); got != "200 503 0 false" {
+	harness.Eventually(p.t, "the supervisor answers the probes", func() bool { return p.probe("/healthz") == http.StatusOK })
+	if got := fmt.Sprint(p.probe("/startupz"), p.probe("/readyz?pod"), p.probe("/v1/status"), harness.Listens(p.client)); got != "200 503 0 false" {
 		p.t.Errorf("start-up, readiness, API and client port: %s", got)
 	}
 	if _, err := tls.Dial("tcp", p.admin, nil); err == nil || errors.As(err, new(tls.RecordHeaderError)) {
@@ -81,18 +68,18 @@ func (p *testPod) awaitOff() {
 func TestAStoppedBrokerKeepsItsPodAndWaitsForItsStart(t *testing.T) {
 	p := newTestPod(t)
 	end := p.startContainer(roleVariable + "=child")
-	commandtest.Eventually(t, "the supervisor listens", p.acceptsClients)
+	harness.Eventually(t, "the supervisor listens", func() bool { return harness.Listens(p.client) })
 	child := mustChildPID(t, p.client)
-	if p.must(p.power.Stop(t.Context())); dev.Alive(child) {
+	if harness.Must(t, p.power.Stop(t.Context())); dev.Alive(child) {
 		t.Error("Stop has returned, and the broker runs")
 	}
 	p.awaitOff()
-	p.must(end())
+	harness.Must(t, end())
 	p.startContainer(roleVariable + "=child")
 	p.awaitOff()
-	p.must(p.power.Stop(t.Context()))
-	p.must(p.power.Start())
-	commandtest.Eventually(t, "the supervisor listens again", p.acceptsClients)
+	harness.Must(t, p.power.Stop(t.Context()))
+	harness.Must(t, p.power.Start())
+	harness.Eventually(t, "the supervisor listens again", func() bool { return harness.Listens(p.client) })
 	mustChildPID(t, p.client)
 }
 
@@ -100,8 +87,8 @@ func TestAQuarantinedBrokerKeepsItsPod(t *testing.T) {
 	p, starts := newTestPod(t), filepath.Join(t.TempDir(), "starts")
 	p.startContainer(fmt.Sprint(roleVariable, "=exit ", invocation.ExitQuarantined), startsVariable+"="+starts)
 	p.awaitOff()
-	p.must(p.power.Start())
-	commandtest.Eventually(t, "a second start", func() bool { b, _ := os.ReadFile(starts); return strings.Count(string(b), "\n") == 2 })
+	harness.Must(t, p.power.Start())
+	harness.Eventually(t, "a second start", func() bool { b, _ := os.ReadFile(starts); return strings.Count(string(b), "\n") == 2 })
 }
 
 func TestAStopThatNobodyAcceptsIsWithdrawn(t *testing.T) {

@@ -12,22 +12,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/cmd/internal/invocation"
+	"github.com/raftmq/raftmq/test/harness"
 )
-
-func dials(address string) bool {
-	c, err := net.Dial("tcp", address)
-	if err == nil {
-		c.Close()
-	}
-	return err == nil
-}
 
 // TestTheNextChildHasThePortsOfTheConfiguration: when the file names another port after a crash, the next child listens
 // there and nobody at the old one.
 func TestTheNextChildHasThePortsOfTheConfiguration(t *testing.T) {
-	before, after := commandtest.FreeAddress(t), commandtest.FreeAddress(t)
+	before, after := harness.FreeAddress(t), harness.FreeAddress(t)
 	var configured atomic.Value
 	configured.Store(before)
 	env := invocation.Environment{Environ: append(os.Environ(), roleVariable+"=child"), Stdout: io.Discard, Stderr: os.Stderr}
@@ -35,15 +27,15 @@ func TestTheNextChildHasThePortsOfTheConfiguration(t *testing.T) {
 	s := supervisor{env: env, ports: func() []port { return []port{{"client", configured.Load().(string)}} },
 		logger: newLogger(quietLog, io.Discard), stopTime: stopTimeout}
 	go func() { done <- supervise(t.Context(), s) }()
-	commandtest.Eventually(t, "the supervisor listens", func() bool { return dials(before) })
+	harness.Eventually(t, "the supervisor listens", func() bool { return harness.Listens(before) })
 	first := mustChildPID(t, before)
 	configured.Store(after)
 	if err := syscall.Kill(first, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	commandtest.Eventually(t, "the next child has the new port", func() bool { return dials(after) })
+	harness.Eventually(t, "the next child has the new port", func() bool { return harness.Listens(after) })
 	second := mustChildPID(t, after)
-	if dials(before) {
+	if harness.Listens(before) {
 		t.Error("the old port is still open, and nobody answers there")
 	}
 	if err := syscall.Kill(second, syscall.SIGTERM); err != nil {
@@ -61,7 +53,7 @@ func TestPortsAreLetGoWhileStartsFail(t *testing.T) {
 	address, stop, _ := supervisedSteadyAfter(t, time.Hour, "exit 1", startsVariable+"="+starts) // on a busy machine, a failing start can take seconds
 	count := func() int { b, _ := os.ReadFile(starts); return strings.Count(string(b), "\n") }
 	var ln net.Listener
-	commandtest.Eventually(t, "the port is free", func() (free bool) {
+	harness.Eventually(t, "the port is free", func() (free bool) {
 		if count() == 0 {
 			return false
 		}
@@ -71,7 +63,7 @@ func TestPortsAreLetGoWhileStartsFail(t *testing.T) {
 	})
 	ln.Close()
 	failed := count()
-	commandtest.Eventually(t, "another start, which has the port again", func() bool { return count() > failed })
+	harness.Eventually(t, "another start, which has the port again", func() bool { return count() > failed })
 	stop()
 }
 

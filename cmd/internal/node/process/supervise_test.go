@@ -3,6 +3,7 @@ package process
 import (
 	"bufio"
 	"context"
+	"errors"
 	"io"
 	"net"
 	"os"
@@ -14,10 +15,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftmq/raftmq/cmd/internal/commandtest"
 	"github.com/raftmq/raftmq/cmd/internal/dev"
 	"github.com/raftmq/raftmq/cmd/internal/invocation"
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 var quietLog = config.Log{Level: "error"}
@@ -31,7 +32,7 @@ func supervised(t *testing.T, role string, environ ...string) (address string, s
 // supervisedSteadyAfter is supervised for children that count as steady only after steadyTime.
 func supervisedSteadyAfter(t *testing.T, steadyTime time.Duration, role string, environ ...string) (address string, stop func() error, done <-chan error) {
 	t.Helper()
-	address = commandtest.FreeAddress(t)
+	address = harness.FreeAddress(t)
 	env := invocation.Environment{Environ: append(append(os.Environ(), roleVariable+"="+role), environ...), Stdout: io.Discard, Stderr: os.Stderr}
 	ctx, cancel := context.WithCancel(t.Context())
 	result := make(chan error, 1)
@@ -49,7 +50,7 @@ func childPID(t *testing.T, address string) int {
 		t.Fatalf("a connection was refused: %v", err)
 	}
 	defer c.Close()
-	c.SetDeadline(time.Now().Add(commandtest.Patience))
+	c.SetDeadline(time.Now().Add(harness.Patience))
 	line, err := bufio.NewReader(c).ReadString('\n')
 	if err != nil {
 		return 0 // it died while it had our connection
@@ -73,13 +74,7 @@ func mustChildPID(t *testing.T, address string) int {
 
 func TestACrashRefusesNoConnection(t *testing.T) {
 	address, stop, _ := supervised(t, "child")
-	commandtest.Eventually(t, "the supervisor listens", func() bool {
-		c, err := net.Dial("tcp", address)
-		if err == nil {
-			c.Close()
-		}
-		return err == nil
-	})
+	harness.Eventually(t, "the supervisor listens", func() bool { return harness.Listens(address) })
 	for range 5 {
 		first := mustChildPID(t, address)
 		killed := time.Now()
@@ -87,7 +82,7 @@ func TestACrashRefusesNoConnection(t *testing.T) {
 			t.Fatal(err)
 		}
 		second := 0
-		commandtest.Eventually(t, "another child answers", func() bool { second = childPID(t, address); return second != 0 && second != first })
+		harness.Eventually(t, "another child answers", func() bool { second = childPID(t, address); return second != 0 && second != first })
 		t.Logf("served again after %v", time.Since(killed))
 	}
 	if err := stop(); err != nil {
@@ -113,7 +108,7 @@ func TestAFailingChildIsStartedAgain(t *testing.T) {
 		t.Run(role, func(t *testing.T) {
 			starts := filepath.Join(t.TempDir(), "starts")
 			_, stop, _ := supervised(t, role, startsVariable+"="+starts)
-			commandtest.Eventually(t, "three starts", func() bool { b, _ := os.ReadFile(starts); return strings.Count(string(b), "\n") >= 3 })
+			harness.Eventually(t, "three starts", func() bool { b, _ := os.ReadFile(starts); return strings.Count(string(b), "\n") >= 3 })
 			stop()
 		})
 	}
@@ -133,41 +128,36 @@ func TestBackOff(t *testing.T) {
 }
 
 // supervisorProcess starts a supervisor of a child in a process of its own and returns it with the pid of the child.
-func supervisorProcess(t *testing.T) (cmd *exec.Cmd, child int) {
+func supervisorProcess(t *testing.T) (supervisor *harness.Process, child int) {
 	t.Helper()
-	address := commandtest.FreeAddress(t)
-	cmd = exec.Command(os.Args[0])
+	address := harness.FreeAddress(t)
+	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), roleVariable+"=supervisor", addressVariable+"="+address)
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { cmd.Process.Kill(); cmd.Wait() })
-	commandtest.Eventually(t, "the child answers", func() bool {
-		c, err := net.Dial("tcp", address)
-		if err != nil {
-			return false
+	supervisor = harness.Start(t, cmd)
+	harness.Eventually(t, "the child answers", func() bool {
+		if harness.Listens(address) {
+			child = childPID(t, address)
 		}
-		c.Close()
-		child = childPID(t, address)
 		return child != 0
 	})
-	return cmd, child
+	return supervisor, child
 }
 
 func TestTheChildDiesWithItsSupervisor(t *testing.T) {
-	cmd, child := supervisorProcess(t)
-	cmd.Process.Kill()
-	cmd.Wait()
-	commandtest.Eventually(t, "the child is gone", func() bool { return !dev.Alive(child) })
+	supervisor, child := supervisorProcess(t)
+	_ = supervisor.Stop(syscall.SIGKILL) // Kill would end the child too
+	harness.Eventually(t, "the child is gone", func() bool { return !dev.Alive(child) })
 }
 
 // How a member stops depends on the signal: SIGINT does not wait for its clients.
 func TestSignalsReachTheChildAsTheyCame(t *testing.T) {
 	for sig, want := range map[syscall.Signal]int{syscall.SIGTERM: 0, syscall.SIGINT: interruptedCode} {
-		cmd, _ := supervisorProcess(t)
-		cmd.Process.Signal(sig)
-		cmd.Wait()
-		if got := cmd.ProcessState.ExitCode(); got != want {
+		supervisor, _ := supervisorProcess(t)
+		got := 0
+		if exit, failed := errors.AsType[*exec.ExitError](supervisor.Stop(sig)); failed {
+			got = exit.ExitCode()
+		}
+		if got != want {
 			t.Errorf("%v: the supervisor ended with %d, want %d", sig, got, want)
 		}
 	}

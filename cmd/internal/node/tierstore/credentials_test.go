@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // cloud is a bucket, an STS server and a metadata service on loopback. The bucket accepts the write of an object that
@@ -51,7 +52,7 @@ func TestOnlyTheNamedSourceOfCredentialsIsUsed(t *testing.T) {
 	}
 	file := func(text string) string {
 		name := filepath.Join(t.TempDir(), "file")
-		must(t, os.WriteFile(name, []byte(text), 0o600))
+		harness.Must(t, os.WriteFile(name, []byte(text), 0o600))
 		return name
 	}
 	url, jwt := cloud(t), file("hidden-jwt\n")
@@ -92,8 +93,8 @@ func TestOnlyTheNamedSourceOfCredentialsIsUsed(t *testing.T) {
 				err = store.Put(t.Context(), tt.key, nil)
 			}
 			if err == nil {
-				must(t, ReloadKeys(store, c, c))
-				must(t, store.PutIfAbsent(t.Context(), tt.key, nil))
+				harness.Must(t, ReloadKeys(store, c, c))
+				harness.Must(t, store.PutIfAbsent(t.Context(), tt.key, nil))
 			}
 			if text := fmt.Sprint(err); (err == nil) != (tt.failure == "") || !strings.Contains(text, tt.failure) || strings.Contains(text, "hidden") {
 				t.Errorf("got %v, want %q", err, tt.failure)

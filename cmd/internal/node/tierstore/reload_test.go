@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 func TestAReloadTrustsANewCA(t *testing.T) {
@@ -16,9 +17,9 @@ func TestAReloadTrustsANewCA(t *testing.T) {
 	defer server.Close()
 	c := &config.Config{Tier: config.Tier{Bucket: "archive", Prefix: "p", Region: "r", Endpoint: server.URL, AccessKey: "a", SecretKey: "s"}}
 	store, err := Open(c)
-	must(t, err)
+	harness.Must(t, err)
 	c.Tier.CAFile = filepath.Join(t.TempDir(), "ca.pem")
-	must(t, os.WriteFile(c.Tier.CAFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600))
-	must(t, ReloadKeys(store, c, c))
-	must(t, store.Put(t.Context(), "object", nil))
+	harness.Must(t, os.WriteFile(c.Tier.CAFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600))
+	harness.Must(t, ReloadKeys(store, c, c))
+	harness.Must(t, store.Put(t.Context(), "object", nil))
 }

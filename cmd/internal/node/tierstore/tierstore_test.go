@@ -14,14 +14,8 @@ import (
 
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/internal/objectstore"
+	"github.com/raftmq/raftmq/test/harness"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func TestClustersInOneDirectoryAreSeparate(t *testing.T) {
 	c := config.Default()
@@ -31,19 +25,19 @@ func TestClustersInOneDirectoryAreSeparate(t *testing.T) {
 	c.Tier.Directory = t.TempDir()
 	for _, c.Cluster = range []string{"one", "two"} {
 		store, err := Open(&c)
-		must(t, err)
+		harness.Must(t, err)
 		if err := Probe(t.Context(), store); !errors.Is(err, objectstore.ErrMisconfigured) || !strings.Contains(err.Error(), c.Cluster+" does not exist") {
 			t.Errorf("before the directory exists: %v", err)
 		}
-		must(t, os.Mkdir(Location(&c), 0o700))
-		must(t, Probe(t.Context(), store))
-		must(t, store.PutIfAbsent(t.Context(), "owner", nil))
+		harness.Must(t, os.Mkdir(Location(&c), 0o700))
+		harness.Must(t, Probe(t.Context(), store))
+		harness.Must(t, store.PutIfAbsent(t.Context(), "owner", nil))
 	}
 	c.Cluster, c.Tier.Prefix = "renamed", "one"
 	store, err := Open(&c)
-	must(t, err)
+	harness.Must(t, err)
 	_, err = store.Get(t.Context(), "owner", 0, objectstore.ToEnd)
-	must(t, err)
+	harness.Must(t, err)
 }
 
 func TestBucketUsesCAFilePrefixAndReloadedKeys(t *testing.T) {
@@ -58,32 +52,32 @@ func TestBucketUsesCAFilePrefixAndReloadedKeys(t *testing.T) {
 	c := config.Default()
 	c.Tier = config.Tier{Bucket: "archive", Endpoint: server.URL, Region: "us-east-1", AccessKeyFile: filepath.Join(dir, "key"),
 		SecretKey: "secret", CAFile: filepath.Join(dir, "ca")}
-	must(t, os.WriteFile(c.Tier.AccessKeyFile, []byte("first\n"), 0o600))
-	must(t, os.WriteFile(c.Tier.CAFile, []byte("text"), 0o600))
+	harness.Must(t, os.WriteFile(c.Tier.AccessKeyFile, []byte("first\n"), 0o600))
+	harness.Must(t, os.WriteFile(c.Tier.CAFile, []byte("text"), 0o600))
 	if _, err := Open(&c); err == nil || !strings.Contains(err.Error(), "no PEM certificate") {
 		t.Errorf("with a wrong CA file: %v", err)
 	}
-	must(t, os.WriteFile(c.Tier.CAFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600))
+	harness.Must(t, os.WriteFile(c.Tier.CAFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600))
 	store, err := Open(&c)
-	must(t, err)
+	harness.Must(t, err)
 	expect := func(key string) {
 		t.Helper()
-		must(t, store.Put(t.Context(), "a", nil))
+		harness.Must(t, store.Put(t.Context(), "a", nil))
 		if got, want := <-requests, "/archive/DefaultCluster/a "+key; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 	expect("first")
 
-	must(t, os.WriteFile(c.Tier.AccessKeyFile, []byte("second\n"), 0o600))
+	harness.Must(t, os.WriteFile(c.Tier.AccessKeyFile, []byte("second\n"), 0o600))
 	elsewhere := c
 	elsewhere.Tier.Bucket = "another"
-	must(t, ReloadKeys(store, &c, &elsewhere))
+	harness.Must(t, ReloadKeys(store, &c, &elsewhere))
 	expect("first")
-	must(t, ReloadKeys(store, &c, &c))
+	harness.Must(t, ReloadKeys(store, &c, &c))
 	expect("second")
 
-	must(t, os.Remove(c.Tier.AccessKeyFile))
+	harness.Must(t, os.Remove(c.Tier.AccessKeyFile))
 	if ReloadKeys(store, &c, &c) == nil {
 		t.Error("a missing key file was accepted")
 	}
@@ -100,12 +94,12 @@ func TestRehearsalWritesNothing(t *testing.T) {
 	c := config.Default()
 	c.Tier.Directory, c.Tier.Rehearsal = t.TempDir(), true
 	store, err := Open(&c)
-	must(t, err)
+	harness.Must(t, err)
 	if err := Probe(t.Context(), store); err == nil {
 		t.Error("the probe misses that the directory does not exist")
 	}
-	must(t, os.Mkdir(Location(&c), 0o700))
-	must(t, Probe(t.Context(), store))
+	harness.Must(t, os.Mkdir(Location(&c), 0o700))
+	harness.Must(t, Probe(t.Context(), store))
 	for _, err := range []error{store.Put(t.Context(), "a", nil), store.PutIfAbsent(t.Context(), "a", nil), store.Delete(t.Context(), "a")} {
 		if err == nil || !strings.Contains(err.Error(), "rehearsal") {
 			t.Errorf("a change: %v", err)
