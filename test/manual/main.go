@@ -58,7 +58,7 @@ var pages = map[string]string{
 	"docs/nodes.md":                devUp + " --nodes 5",
 	"docs/operations.md":           devUp + createTopic + sixOrders + consumed,
 	"docs/priorities.md":           devUp,
-	"docs/quotas.md":               devUp,
+	"docs/quotas.md":               devUp + createTopic + " && raftmq group create billing",
 	"docs/recovery.md":             devUp + createTopic + ` && raftmq topic produce orders -m "order 1015" && raftmq cluster status`,
 	"docs/resize.md":               devUp + " --shared-nodes",
 	"docs/rocketmq.md":             "",
@@ -158,7 +158,7 @@ func awaitReceipts(ctx context.Context, s *session, prose []byte) error {
 }
 
 func runsHere(page string, b transcript.Block) bool {
-	return b.IsTranscript() && !transcript.NeedsMachines(page, b.Heading)
+	return (b.IsTranscript() || b.MustRun) && !transcript.NeedsMachines(page, b.Heading)
 }
 
 func runBlock(ctx context.Context, s *session, page string, b transcript.Block) error {
@@ -170,13 +170,13 @@ func runBlock(ctx context.Context, s *session, page string, b transcript.Block) 
 	}
 	var outputs []string
 	for _, c := range b.Commands() {
-		output, err := s.follow(ctx, c)
+		output, err := s.follow(ctx, c, b.IsTranscript())
 		if err != nil {
 			return err
 		}
 		outputs = append(outputs, output)
 	}
-	if !s.recording {
+	if !s.recording || !b.IsTranscript() {
 		return nil
 	}
 	return transcript.Record(page, b.Index, outputs)

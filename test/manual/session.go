@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raftmq/raftmq/internal/shell"
 	"github.com/raftmq/raftmq/test/transcript"
 )
 
@@ -32,6 +33,8 @@ const (
 var (
 	// showsState matches the commands that change nothing, and can therefore be repeated.
 	showsState = regexp.MustCompile(`^raftmq \w+ (status|lag|trace|describe|list|getSyncStateSet)\b|^raftmq events`)
+	// showsWideTable matches the commands whose tables the pages show as a terminal of 80 columns does.
+	showsWideTable = regexp.MustCompile(`^raftmq (dev (up|status)|cluster status|group (lag|describe)|dlq list|tier status|doctor)\b`)
 	// dependsOnMachine matches the commands whose lines differ with the machine and its load. Only their exit codes count.
 	dependsOnMachine = regexp.MustCompile(`^raftmq (doctor|bench|events --since)`)
 	// javaTimeout happens to a cold JVM on a busy machine, because the examples keep the client's timeout of 3 s.
@@ -85,8 +88,9 @@ func (s *session) close() error {
 	return os.RemoveAll(s.dir)
 }
 
-// follow runs a command of the page and returns its output. Unless it is recording, the output must be the page's.
-func (s *session) follow(ctx context.Context, c transcript.Command) (output string, err error) {
+// follow runs a command of the page and returns its output. If the page shows the output, and the session is not
+// recording, the two must agree.
+func (s *session) follow(ctx context.Context, c transcript.Command, isShown bool) (output string, err error) {
 	fmt.Println("$", c.Line)
 	switch {
 	case strings.HasPrefix(c.Line, "export "):
@@ -99,10 +103,12 @@ func (s *session) follow(ctx context.Context, c transcript.Command) (output stri
 		}
 	}
 	run := s.execute
-	if strings.HasPrefix(c.Line, "raftmq server") {
+	if showsWideTable.MatchString(c.Line) && !s.released { // the pages of 0.10 show what a pipe gets
+		run = s.executeOnTerminal
+	} else if strings.HasPrefix(c.Line, "raftmq server") {
 		run = func(ctx context.Context, c transcript.Command) (string, error) { return s.startServer(ctx, c.Line) }
 	}
-	outputCounts, compare := !s.recording && !dependsOnMachine.MatchString(c.Line), c.Compare
+	outputCounts, compare := isShown && !s.recording && !dependsOnMachine.MatchString(c.Line), c.Compare
 	if s.released {
 		compare = c.CompareWithRelease
 	}
@@ -142,6 +148,12 @@ func (s *session) execute(ctx context.Context, c transcript.Command) (string, er
 		output += "\n"
 	}
 	return output, nil
+}
+
+// executeOnTerminal is execute with the output on a terminal of 80 columns.
+func (s *session) executeOnTerminal(ctx context.Context, c transcript.Command) (string, error) {
+	line := shell.Quote("stty cols 80 -onlcr; exec </dev/null; " + c.Line)
+	return s.execute(ctx, transcript.Command{Line: fmt.Sprintf("SHELL=bash script -qec %s /dev/null # exits with %d", line, c.ExitCode())})
 }
 
 func (s *session) shell(ctx context.Context, line string) *exec.Cmd {

@@ -16,6 +16,7 @@ type Block struct {
 	Index      int    // among all blocks of the page
 	Heading    string // the nearest one above it
 	File       string // the name under which the commands read it, if any
+	MustRun    bool   // its commands are run, although it shows no output
 	Text       string // without the indentation of a list item
 	Start, End int    // of the text in the page
 
@@ -26,7 +27,7 @@ type Block struct {
 type Command struct{ Line, Output string }
 
 var (
-	headingOrBlock = regexp.MustCompile("(?ms)^#+ ([^\n]+)$|^(?:<!-- file: (\\S+) -->\n)?( *)```(\\w*)\n(.*?)^ *```$")
+	headingOrBlock = regexp.MustCompile("(?ms)^#+ ([^\n]+)$|^(?:<!-- (?:file: (\\S+)|run) -->\n)?( *)```(\\w*)\n(.*?)^ *```$")
 	exitsWith      = regexp.MustCompile(`# exits with (\d+)$`)
 )
 
@@ -55,6 +56,7 @@ func Blocks(text string) (all []Block) {
 			continue
 		}
 		b := Block{Index: len(all), Heading: heading, File: group(2), indent: group(3), language: group(4), Start: m[10], End: m[11]}
+		b.MustRun = strings.HasPrefix(group(0), "<!-- run -->")
 		for line := range strings.Lines(group(5)) {
 			b.Text += strings.TrimPrefix(line, b.indent)
 		}

@@ -26,6 +26,7 @@ var samplePage = strings.ReplaceAll(`# Title
    $ second   # exits with 3
    '''
 
+<!-- run -->
 '''sh
 third
 '''
@@ -45,6 +46,9 @@ func TestBlocks(t *testing.T) {
 	var got []summary
 	for _, b := range Blocks(samplePage) {
 		got = append(got, summary{b.Heading, b.File, b.Commands()})
+	}
+	if all := Blocks(samplePage); all[0].MustRun || !all[2].MustRun {
+		t.Errorf("only the last block is marked to be run: %+v", all)
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %q, want %q", got, want)

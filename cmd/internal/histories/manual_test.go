@@ -181,6 +181,9 @@ func (m *manual) block(name string, replacements ...string) (lines []string) {
 func (m *manual) follow(s *shell, name string, replacements ...string) (all string) {
 	m.T.Helper()
 	b := m.blocks[name]
+	if !b.IsTranscript() {
+		return s.run(m.block(name, replacements...)...)
+	}
 	var outputs []string
 	for i, line := range m.block(name, replacements...) {
 		all += s.run(line)
