@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/internal/topicattr"
+	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/proxy/internal/brokers"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -26,8 +27,10 @@ type instance struct {
 
 // topicJoin is the beginning of an instance's subscription to a topic.
 type topicJoin struct {
-	at       time.Time // when this session first saw it, unless a broker knows an earlier time; guarded by instance.mu
-	recalled sync.Once
+	at time.Time // when this session first saw it, unless a broker knows an earlier time; guarded by instance.mu
+
+	recalling  wait.Lock // held while the brokers are asked; guards isRecalled
+	isRecalled bool
 }
 
 // joinOf returns the join of a topic. A topic that is new to the session is joined now.
@@ -38,7 +41,7 @@ func (in *instance) joinOf(topic string) *topicJoin {
 		in.joins = map[string]*topicJoin{}
 	}
 	if in.joins[topic] == nil {
-		in.joins[topic] = &topicJoin{at: time.Now()}
+		in.joins[topic] = &topicJoin{at: time.Now(), recalling: wait.NewLock()}
 	}
 	return in.joins[topic]
 }
@@ -50,16 +53,21 @@ func (in *instance) recall(ctx context.Context, group, topic string) {
 	if !topicattr.Broadcasts(s.Cluster.Groups.Cached(ctx, group).Attributes) {
 		return
 	}
-	in.joinOf(topic).recalled.Do(func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), brokers.SettingsTime)
-		defer cancel()
-		names, _ := s.Cluster.Routes.Readable(ctx, topic, "") // its receives report the error
-		var all sync.WaitGroup
-		for _, broker := range names {
-			all.Go(func() { in.recallFrom(ctx, broker, group, topic) })
-		}
-		all.Wait()
-	})
+	join := in.joinOf(topic)
+	join.recalling.Lock()
+	defer join.recalling.Unlock()
+	if join.isRecalled {
+		return
+	}
+	join.isRecalled = true
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), brokers.SettingsTime)
+	defer cancel()
+	names, _ := s.Cluster.Routes.Readable(ctx, topic, "") // its receives report the error
+	var all sync.WaitGroup
+	for _, broker := range names {
+		all.Go(func() { in.recallFrom(ctx, broker, group, topic) })
+	}
+	all.Wait()
 }
 
 func (in *instance) recallFrom(ctx context.Context, broker, group, topic string) {
