@@ -35,7 +35,7 @@ func (h *history) shortenDisks() {
 		filler[i] = byte(h.Rand.Uint32())
 	}
 	var rolledBack []client.SendResult
-	for i := range 12 {
+	for i := range 32 { // a log below the room for copies (4 MiB) could not restore diskFreeMin, and would be kept
 		rolledBack = append(rolledBack, send(filler, 0))
 		h.insist(func() error { return endTransaction(h.Ctx, h.Client, rolledBack[i], message.FlagRollback) })
 	}
