@@ -3,6 +3,7 @@ package sim
 import (
 	"bytes"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -45,7 +46,7 @@ func (l *logs) add(line string) {
 	defer l.mu.Unlock()
 	line = time.Since(l.began).Round(time.Microsecond).String() + " " + line
 	// What bbolt says of a damaged page is a panic that was caught: the database is made again.
-	if strings.Contains(strings.ReplaceAll(line, "[DEBUG]", ""), "BUG") || strings.Contains(line, "panic") && !strings.Contains(line, "state.db damaged") {
+	if bugWord.MatchString(line) || strings.Contains(line, "panic") && !strings.Contains(line, "state.db damaged") {
 		l.bugs = append(l.bugs, line)
 	}
 	if len(l.lines) >= linesMax {
@@ -60,3 +61,6 @@ func (l *logs) all() (lines, bugs []string) {
 	defer l.mu.Unlock()
 	return slices.Clone(l.lines), slices.Clone(l.bugs)
 }
+
+// bugWord matches neither the level DEBUG nor a random id that happens to contain the letters.
+var bugWord = regexp.MustCompile(`\bBUG\b`)
