@@ -125,6 +125,43 @@ func TestATransactionThatNobodyAnswersEndsAfterTwoHours(t *testing.T) {
 	})
 }
 
+func TestATransactionThatNobodyAnswersDoesNotKeepADiskFull(t *testing.T) {
+	for name, c := range map[string]struct {
+		keepUnread bool
+		free       int64
+		discarded  int
+	}{
+		"a disk with room":               {false, 1 << 30, 0},
+		"a full disk that deletes":       {false, 31 << 19, 1},
+		"a short disk that keeps unread": {true, 18 << 20, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			one(t, func(o *Options) {
+				quickChecks(o)
+				o.DiskFreeMin, o.BoundaryBytes, o.Raft.ReserveBytes, o.Raft.SegmentBytes, o.KeepUnread = 17<<20, 1<<20, 16<<20, 1<<20, c.keepUnread
+			}, func(t *testing.T, g *testGroup) {
+				g.members[0].fs.SetCapacity(1 << 30)
+				g.waitTransactions()
+				newTransactional(g, 0).silent.Store(true)
+				g.half(0, "T", "x")
+				g.outgrow(0)
+				total, free, err := g.members[0].fs.Usage("/data")
+				if err != nil {
+					t.Fatal(err)
+				}
+				g.members[0].fs.SetCapacity(total - free + c.free)
+				g.pass(30 * time.Second)
+				if c.discarded > 0 && !g.logWasCut(0) {
+					t.Error("the log is still held")
+				}
+				if got := len(g.drain(0, message.CheckMaxTimeTopic, 0)); got != c.discarded {
+					t.Errorf("%d transactions were discarded, want %d", got, c.discarded)
+				}
+			})
+		})
+	}
+}
+
 func TestARefusedCheckDoesNotCount(t *testing.T) {
 	for name, hops := range map[string]int{"proxy at the leader": 0, "proxy at a follower": 1} {
 		t.Run(name, func(t *testing.T) {

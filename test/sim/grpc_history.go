@@ -28,6 +28,8 @@ const (
 	fifoTopic   = "fifo"
 	laterTopic  = "later" // fills the disks
 
+	undecidedPrefix = "open-" // of the ids of transactions whose outcome no producer knows
+
 	// livenessMax is how long after the end of all faults every promise must be kept.
 	livenessMax = 5 * time.Minute
 	// The two tags have the same hash code.
@@ -212,7 +214,7 @@ func (a *apps) startLoad(ctx context.Context, seed uint64) {
 	}
 	for n := range 400 {
 		a.sending.Go(func() {
-			_ = a.producer.Send(ctx, grpcapp.Message{ID: fmt.Sprint("open-", n), Topic: ordersTopic, Size: 2 << 10, Outcome: grpcapp.Undecided, Silent: true})
+			_ = a.producer.Send(ctx, grpcapp.Message{ID: fmt.Sprint(undecidedPrefix, n), Topic: ordersTopic, Size: 2 << 10, Outcome: grpcapp.Undecided, Silent: true})
 		})
 	}
 }
@@ -275,9 +277,7 @@ func (a *apps) readDeadLetters() {
 		for k, r := range queuesOf(s, message.DLQTopic(workers.Group)) {
 			units, _ := s.Units(nil, k, r.Min, int(r.Max-r.Min)) // what cannot be read stays pending
 			for _, u := range units {
-				stored, _ := s.MessageAt(u.Position)
-				if m, _, err := message.DecodeStored(stored); err == nil {
-					id, _ := message.Property(m.Properties, message.PropertyUniqueKey)
+				if id := idAt(s, u.Position); id != "" {
 					a.ledger.DeadLetter(workers.Group, id)
 				}
 			}
@@ -285,15 +285,33 @@ func (a *apps) readDeadLetters() {
 	}
 }
 
+// openTransactions counts the transactions that are open although their producer knows the outcome. Those of the burst
+// get no answer, and stay open until they hold a full disk.
 func (a *apps) openTransactions() (pending []string) {
 	for _, s := range a.states() {
-		for _, r := range queuesOf(s, message.HalfTopic) {
-			if open := s.WaitCount(state.HalfMessages, r.Max); open > 0 {
-				pending = append(pending, fmt.Sprintf("%d transactions are open", open))
+		open := 0
+		for k, r := range queuesOf(s, message.HalfTopic) {
+			units, _ := s.Units(nil, k, r.Min, int(r.Max-r.Min))
+			for i, u := range units {
+				if _, waits := s.Waits(state.HalfMessages, r.Min+offset.Queue(i)); waits && !strings.HasPrefix(idAt(s, u.Position), undecidedPrefix) {
+					open++
+				}
 			}
+		}
+		if open > 0 {
+			pending = append(pending, fmt.Sprintf("%d transactions are open", open))
 		}
 	}
 	return pending
+}
+
+// idAt returns the id of a stored message, or "" if it cannot be read.
+func idAt(s *state.State, position offset.Physical) (id string) {
+	stored, _ := s.MessageAt(position)
+	if m, _, err := message.DecodeStored(stored); err == nil {
+		id, _ = message.Property(m.Properties, message.PropertyUniqueKey)
+	}
+	return id
 }
 
 // fillDisks has scheduled messages fill the disks, so that retention removes all that it may, while messages wait for

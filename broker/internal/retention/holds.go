@@ -59,6 +59,16 @@ func (l Limits) IgnoringHolds(v LogView) (due, diskShort bool) {
 	return due, diskShort
 }
 
+// GivenUpBefore returns the end of the oldest interval if a disk is short of space and even unread messages are deleted
+// for it, so that nothing is carried forward. Otherwise it returns 0.
+func (l Limits) GivenUpBefore(v LogView) offset.Physical {
+	end, _ := v.OldestInterval()
+	if _, diskShort := l.IgnoringHolds(v); !diskShort || l.keepUnread || v.archive != nil {
+		return 0
+	}
+	return end.End
+}
+
 // LeaseEvicter is a Hold that can give up the leased messages of single queues, so that they can expire.
 type LeaseEvicter interface {
 	// EvictLeases moves the leased messages below the given queue offsets to their dead-letter queues. It blocks, and may

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftmq/raftmq/broker/access"
@@ -47,13 +48,15 @@ type transactions struct {
 	unanswered *unansweredChecks
 	window     *checkWindow
 	attempts   *checkAttempts // reset at the start of each term as leader
+
+	givenUpBefore *atomic.Int64 // see retention.Limits.GivenUpBefore
 }
 
 func newTransactions(d *Deps) *transactions {
 	return &transactions{
 		Pending: d.HalfMessages, topics: d.Topics, host: d.Host, wallClock: d.Now, groupTime: d.GroupClock.Now, router: d.Router,
 		producers: d.Producers, isAlone: d.Self.IsAlone, auth: d.Auth, brokerName: d.Config.Name, timing: d.Timing, unanswered: newUnansweredChecks(),
-		window: newCheckWindow(d.Limits), attempts: newCheckAttempts(d.Timing), ending: &sync.Map{},
+		window: newCheckWindow(d.Limits), attempts: newCheckAttempts(d.Timing), ending: &sync.Map{}, givenUpBefore: &atomic.Int64{},
 	}
 }
 
