@@ -17,7 +17,7 @@ rocketmq=$(sed -n 's/.*<rocketmq.version>\(.*\)<.*/\1/p' $pom)
 tools=${XDG_CACHE_HOME:-$HOME/.cache}/raftmq/performance/$rocketmq-$grpc_client-$nats
 
 prepare() {
-  [ -n "${RAFTMQ:-}" ] || go build -trimpath -o "$tools/raftmq" ./cmd/raftmq
+  [ -n "${RAFTMQ:-}" ] || go build -trimpath -buildvcs=true -o "$tools/raftmq" ./cmd/raftmq
   go build -C scripts/peers/jetstream -trimpath -o "$tools/publish" .
   [ -x "$tools/nats-server" ] || GOBIN=$tools go install "github.com/nats-io/nats-server/v2@$nats"
   scripts/peers/rocketmq/proxy.sh fetch "$tools"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures what waits, and what costs more than plain messages, on three-node groups of this machine. docs/performance.md quotes its tables.
+# Measures what waits, and what costs more than plain messages, on three-node groups of this machine. docs/performance.md quotes the memory.
 #
 #   scripts/measure/waiting.sh [ROUNDS [COUNT]]   default: 5 rounds, and 1000000 messages that wait
 #
