@@ -62,7 +62,8 @@ func (r *Report) withCapacity(rename bool) *Report {
 		return r
 	}
 	run := r.Runs[0]
-	if run.search = r.Search; rename {
+	run.search = r.Search
+	if rename {
 		run.Name = strings.Replace(run.Name, fmt.Sprintf("rate%g", run.Settings.Rate), "find-max", 1)
 	}
 	return &Report{Runs: []Run{run}}

@@ -80,7 +80,8 @@ func curveChart(curves []Curve) *chart {
 	var offered, measured []float64
 	for _, curve := range curves {
 		for _, p := range curve.Points {
-			if offered = append(offered, p.Rate); !p.Overloaded {
+			offered = append(offered, p.Rate)
+			if !p.Overloaded {
 				measured = append(measured, float64(p.P99))
 			}
 		}

@@ -190,7 +190,8 @@ func (w *mixedWork) awaitDeliveries(ctx context.Context) *Checks {
 		w.mu.Lock()
 	}
 	checks := w.checks
-	if checks.Lost = w.missing; ctx.Err() != nil {
+	checks.Lost = w.missing
+	if ctx.Err() != nil {
 		checks.Lost, checks.Unread = 0, w.missing
 	}
 	return &checks

@@ -57,7 +57,8 @@ func (r *running) receive(ctx context.Context) error {
 	acked.startsAt(r.clock())
 	w.each(ctx, acked, r.settings.Concurrency, w.acknowledge)
 	w.checks.Sent = int64(len(w.messages))
-	if w.checks.Lost = int64(w.missing); ctx.Err() != nil {
+	w.checks.Lost = int64(w.missing)
+	if ctx.Err() != nil {
 		w.checks.Lost, w.checks.Unread = 0, w.checks.Lost
 	}
 	r.run.Checks = &w.checks
@@ -207,7 +208,8 @@ func (w *leaseWork) take(ctx context.Context, c *simple) (messages, bytes int64,
 	for _, l := range got {
 		w.arrived(l.id)
 	}
-	if w.got = append(w.got, got...); len(got) > 0 {
+	w.got = append(w.got, got...)
+	if len(got) > 0 {
 		w.came = time.Now()
 	}
 	return int64(len(got)), bytes, w.missing > 0 && time.Since(w.came) < comesMax, err

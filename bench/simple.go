@@ -93,7 +93,8 @@ func endpointsOf(address string) (*pb.Endpoints, error) {
 	}
 	scheme := pb.AddressScheme_DOMAIN_NAME
 	if ip, err := netip.ParseAddr(host); err == nil {
-		if scheme = pb.AddressScheme_IPv4; ip.Is6() {
+		scheme = pb.AddressScheme_IPv4
+		if ip.Is6() {
 			scheme = pb.AddressScheme_IPv6
 		}
 	}

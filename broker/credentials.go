@@ -5,7 +5,8 @@ import "maps"
 // credentialErrors returns Status.CredentialErrors.
 func (m *member) credentialErrors() map[string]string {
 	all := m.registrar.CredentialErrors()
-	if maps.Copy(all, m.node.GuestErrors()); len(all) == 0 {
+	maps.Copy(all, m.node.GuestErrors())
+	if len(all) == 0 {
 		return nil
 	}
 	return all

@@ -107,7 +107,11 @@ func TestSendsAgainstModel(t *testing.T) {
 	for seed := range 12 {
 		three(t, func(t *testing.T, g *testGroup, leader int) {
 			optedIn, stored, want := seed%2 == 0, map[string]time.Time{}, []string{}
-			g.withWindow(leader, map[bool]string{true: window.String()}[optedIn])
+			attribute := ""
+			if optedIn {
+				attribute = window.String()
+			}
+			g.withWindow(leader, attribute)
 			for n, step := range steps.Example(seed) {
 				switch step {
 				case 0:
@@ -212,7 +216,8 @@ func TestTheWindowEndsAndMayBeSetForAllTopics(t *testing.T) {
 			}
 			first = next
 		}
-		if g.withWindow(0, "0"); a.at(g, 0) == first {
+		g.withWindow(0, "0")
+		if a.at(g, 0) == first {
 			t.Error("a topic with the window 0 follows the default")
 		}
 		for _, wrong := range []string{"120", "-1s", "1500ms", "25h", "soon"} {

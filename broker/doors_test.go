@@ -90,7 +90,8 @@ func (p *stockProducer) send(body string) error {
 		var q protocol.MessageQueue
 		for range p.queues { // if there is only one name, to that again
 			q = p.queues[p.next%len(p.queues)]
-			if p.next++; q.BrokerName != last {
+			p.next++
+			if q.BrokerName != last {
 				break
 			}
 		}

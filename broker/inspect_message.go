@@ -67,7 +67,8 @@ func forEachWithHash(messages state.MessageReader, hashes []uint32, since int64,
 			continue
 		}
 		var m message.Message
-		if last = at; err == nil {
+		last = at
+		if err == nil {
 			m, err = msginfo.Read(messages, at)
 		}
 		switch {
@@ -79,7 +80,8 @@ func forEachWithHash(messages state.MessageReader, hashes []uint32, since int64,
 			return err
 		}
 		found, more := visit(&m)
-		if foundAny = foundAny || found; !more {
+		foundAny = foundAny || found
+		if !more {
 			break
 		}
 	}

@@ -133,15 +133,18 @@ func TestSubscriptionsOfAGroup(t *testing.T) {
 	resetGroup(t, func(t *testing.T, g *testGroup, leader int) {
 		for i := range g.members {
 			var topics protocol.TopicList
-			if g.inspect(i, 343, &topics, fields("group", "g")); !slices.Contains(topics.TopicList, "T") {
+			g.inspect(i, 343, &topics, fields("group", "g"))
+			if !slices.Contains(topics.TopicList, "T") {
 				t.Errorf("member %d: %v", i, topics)
 			}
 			var s protocol.GroupSubscription
-			if g.inspect(i, 345, &s, fields("group", "g", "topic", "T")); s.SubscriptionData == nil || s.SubscriptionData.Topic != "T" {
+			g.inspect(i, 345, &s, fields("group", "g", "topic", "T"))
+			if s.SubscriptionData == nil || s.SubscriptionData.Topic != "T" {
 				t.Errorf("member %d: %+v", i, s)
 			}
 			s = protocol.GroupSubscription{}
-			if g.inspect(i, 345, &s, fields("group", "g", "topic", "U")); s.SubscriptionData != nil {
+			g.inspect(i, 345, &s, fields("group", "g", "topic", "U"))
+			if s.SubscriptionData != nil {
 				t.Errorf("member %d: %+v of a topic that it does not consume", i, s)
 			}
 		}
@@ -164,14 +167,17 @@ func TestOffsetsAreCopied(t *testing.T) {
 		g.commit(leader, 4, protocol.Success)
 		for i := range g.members {
 			var lowest protocol.CorrectionOffsets
-			if g.inspect(i, 308, &lowest, fields("topic", "T", "compareGroup", "h")); lowest.CorrectionOffsets[0] != 4 {
+			g.inspect(i, 308, &lowest, fields("topic", "T", "compareGroup", "h"))
+			if lowest.CorrectionOffsets[0] != 4 {
 				t.Errorf("member %d: %v", i, lowest)
 			}
-			if g.inspect(i, 308, &lowest, fields("topic", "T", "compareGroup", "g", "filterGroups", "x,g")); lowest.CorrectionOffsets[0] != 1<<63-1 {
+			g.inspect(i, 308, &lowest, fields("topic", "T", "compareGroup", "g", "filterGroups", "x,g"))
+			if lowest.CorrectionOffsets[0] != 1<<63-1 {
 				t.Errorf("member %d: %v, g is behind", i, lowest)
 			}
 			var table protocol.ConsumerOffsetTable
-			if g.inspect(i, 43, &table, nil); table.OffsetTable["T@h"][0] != 9 || table.OffsetTable["T@g"][0] != 4 {
+			g.inspect(i, 43, &table, nil)
+			if table.OffsetTable["T@h"][0] != 9 || table.OffsetTable["T@g"][0] != 4 {
 				t.Errorf("member %d: %v", i, table)
 			}
 		}
@@ -213,7 +219,8 @@ func TestMembersStand(t *testing.T) {
 		}
 		g.pass(5 * time.Second)
 		var ha protocol.HAStatus
-		if g.inspect(next, 907, &ha, nil); ha.InSyncSlaveNums != 1 {
+		g.inspect(next, 907, &ha, nil)
+		if ha.InSyncSlaveNums != 1 {
 			t.Errorf("with a dead member: %+v", ha)
 		}
 		var replicas protocol.BrokerReplicas
@@ -273,7 +280,8 @@ func TestConsumersSayWhereTheyAre(t *testing.T) {
 		}
 		for i := range g.members {
 			var status protocol.ConsumerStatus
-			if g.inspect(i, 223, &status, fields("group", "g", "topic", "T")); status.ConsumerTable["c"][queue] != 5 || int(asked.Load()) != i+1 {
+			g.inspect(i, 223, &status, fields("group", "g", "topic", "T"))
+			if status.ConsumerTable["c"][queue] != 5 || int(asked.Load()) != i+1 {
 				t.Errorf("member %d: %v after %d questions", i, status, asked.Load())
 			}
 		}
@@ -417,11 +425,13 @@ func TestWhatWaitsIsCounted(t *testing.T) {
 		g.pass(3 * time.Second)
 		for i := range g.members {
 			var timed protocol.TimerMetrics
-			if g.inspect(i, 61, &timed, nil); timed.TimingCount["T"].Count != 3 || len(timed.TimingCount) != 1 {
+			g.inspect(i, 61, &timed, nil)
+			if timed.TimingCount["T"].Count != 3 || len(timed.TimingCount) != 1 {
 				t.Errorf("member %d: %+v", i, timed)
 			}
 			var delayed protocol.DelayOffsetTable
-			if g.inspect(i, 45, &delayed, nil); delayed.OffsetTable[1] != 1 {
+			g.inspect(i, 45, &delayed, nil)
+			if delayed.OffsetTable[1] != 1 {
 				t.Errorf("member %d: %+v", i, delayed)
 			}
 		}

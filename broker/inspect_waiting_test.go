@@ -73,9 +73,11 @@ func TestWhatCameOfMessagesThatWaited(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if said = "waits"; held == nil {
+				said = "waits"
+				if held == nil {
 					e, err := inspector.Ended(t.Context(), m)
-					if said = fmt.Sprint(err); e != nil {
+					said = fmt.Sprint(err)
+					if e != nil {
 						said = e.Kind + ": " + e.Topic
 					}
 				}

@@ -175,7 +175,8 @@ func TestNoLateCommitUndoesAReset(t *testing.T) {
 					func() { owner.wantPull((leader+1)%3, 5, protocol.Success, 7); owner.commitOneway(leader, 6); want = 6 },
 					reset, // a repetition
 				} {
-					if step(); i == failAfter {
+					step()
+					if i == failAfter {
 						leader = g.replaceLeader(leader)
 						owner.declare("CLUSTERING", "*", 1, 0, 1, 2)
 						slow.declare("CLUSTERING", "*", 1, 0, 1, 2)

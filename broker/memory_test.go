@@ -35,7 +35,8 @@ func TestLargeMessagesAreReadOnlyWithinTheBudget(t *testing.T) {
 			if resp := g.call(0, code, fieldsOf("large"), nil); resp.Code != protocol.Success || len(resp.Body) < size {
 				t.Errorf("request %d that waits: %d %s, %d bytes", code, resp.Code, resp.Remark, len(resp.Body))
 			}
-			if g.pass(time.Second); replies.Used() != 0 {
+			g.pass(time.Second)
+			if replies.Used() != 0 {
 				t.Errorf("request %d has left %d bytes", code, replies.Used())
 			}
 		}
@@ -65,7 +66,8 @@ func TestAReadThatWaitsForItsQuotaHoldsNoMemory(t *testing.T) {
 					g.pass(100 * time.Millisecond)
 				}
 				replies.Unreserve(size)
-				if g.pass(100 * time.Millisecond); replies.Used() != 0 {
+				g.pass(100 * time.Millisecond)
+				if replies.Used() != 0 {
 					t.Errorf("%d bytes are held", replies.Used())
 				}
 				if resp := pay.call(0, code, fieldsOf("hr", "payroll"), nil); resp.Code != protocol.Success {

@@ -232,7 +232,8 @@ func TestTheLastCommitWinsOnASlowLink(t *testing.T) {
 		for round := range 60 {
 			var last int64
 			for n := 2 + random.IntN(6); n > 0; n-- {
-				if last = 5 + random.Int64N(2); n == 1 && round%2 == 0 {
+				last = 5 + random.Int64N(2)
+				if n == 1 && round%2 == 0 {
 					g.commit(leader, last, protocol.Success)
 				} else {
 					g.oneway(leader, 15, commitFields(last), nil)

@@ -96,7 +96,8 @@ func TestRoutedMessagesReachAMatchingInstanceInOrder(t *testing.T) {
 		const count = 1300
 		for i := range count {
 			tag, key := []string{"a", "b", "c", "nobody"}[random.IntN(4)], fmt.Sprint(random.IntN(60))
-			if g.send(leader, "T", 0, tagAndKey(tag, key), fmt.Sprint(i), protocol.Success); tag != "nobody" {
+			g.send(leader, "T", 0, tagAndKey(tag, key), fmt.Sprint(i), protocol.Success)
+			if tag != "nobody" {
 				open[key], left = append(open[key], fmt.Sprint(i)), left+1
 			}
 		}

@@ -169,7 +169,8 @@ func TestAResetWakesAParkedPop(t *testing.T) {
 			g.wantPopped("before", g.pop(leader, popFields("g", "T", "order", ordered, "invisibleTime", 600_000)), "m/0")
 			parked, began := g.popLater((leader+1)%3, popFields("g", "T", "order", ordered)), time.Now()
 			g.reset(leader, "map[{RaftNode00 0 T}:0]", "queueId", 0, "offset", 0)
-			if g.wantPopped("after", <-parked, "m/0"); time.Since(began) > 5*time.Second {
+			g.wantPopped("after", <-parked, "m/0")
+			if time.Since(began) > 5*time.Second {
 				t.Errorf("ordered %t: it came after %v", ordered, time.Since(began))
 			}
 		})

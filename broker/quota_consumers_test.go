@@ -105,7 +105,8 @@ func TestCreditPaysOnlyForTheProgressOfConsumers(t *testing.T) {
 		}
 		commit("new offset", 10, protocol.Success)
 		logBytes := g.logBytes(0)
-		if commit("same offset", 10, protocol.Success); g.logBytes(0) != logBytes {
+		commit("same offset", 10, protocol.Success)
+		if g.logBytes(0) != logBytes {
 			t.Error("the same offset is free, but was written to the log")
 		}
 		root.wantCode(0, protocol.Success, protocol.CodeUpdateConsumerOffset, billingCommit(0), nil)

@@ -53,7 +53,8 @@ func TestThrottledPullsRespectBackpressure(t *testing.T) {
 		c := newSlowConsumer(g, 400<<10)
 		defer c.client.Close()
 		time.AfterFunc(5*time.Second, func() { local.oneway(0, admin.CodeDeleteQuota, fields("subject", "Topic:T"), nil) })
-		if c.consume(queues, 0, size); c.timeouts > 0 {
+		c.consume(queues, 0, size)
+		if c.timeouts > 0 {
 			t.Errorf("%d pulls timed out", c.timeouts)
 		}
 	})

@@ -151,7 +151,8 @@ func TestTenTimesTheSendQuotaGetsTheQuota(t *testing.T) {
 				})
 			}
 			began := time.Now()
-			if pay.store(at, "payroll", "x"); time.Since(began) > 100*time.Millisecond {
+			pay.store(at, "payroll", "x")
+			if time.Since(began) > 100*time.Millisecond {
 				t.Errorf("%s: another tenant waits for %v", tt.name, time.Since(began))
 			}
 			all.Wait()
@@ -219,7 +220,8 @@ func TestConsumersGetTheirQuota(t *testing.T) {
 					for from := 0; time.Since(began) < quotaWarmUp+quotaWindow && from < 3000; {
 						resp := tt.readers[n%2](from)
 						count := countStored(resp.Body)
-						if from += count; count == 0 {
+						from += count
+						if count == 0 {
 							t.Errorf("%s: consumer %d gets %d %q", tt.name, n, resp.Code, resp.Remark)
 							return
 						}
@@ -227,7 +229,8 @@ func TestConsumersGetTheirQuota(t *testing.T) {
 							got += map[string]int{"consumeMessages": count, "consumeBytes": len(resp.Body)}[tt.limit]
 						}
 					}
-					if total.Add(int64(got)); float64(got) < tt.rate*quotaWindow.Seconds()/12 {
+					total.Add(int64(got))
+					if float64(got) < tt.rate*quotaWindow.Seconds()/12 {
 						t.Errorf("%s: consumer %d gets %d, less than half of its share", tt.name, n, got)
 					}
 				})
@@ -343,7 +346,8 @@ func TestWaitingSendsDoNotBlockTheirConnection(t *testing.T) {
 		root := g.withTenants(0)
 		root.setQuota(0, "Topic:orders", "sendMessages", 100)
 		flood, began := root.burst(0, "orders", 0, 500), time.Now()
-		if root.store(0, "payroll", "x"); time.Since(began) > 200*time.Millisecond {
+		root.store(0, "payroll", "x")
+		if time.Since(began) > 200*time.Millisecond {
 			t.Errorf("the other topic waits for %v", time.Since(began))
 		}
 		if codes := slices.Compact(slices.Sorted(slices.Values(flood()))); !slices.Equal(codes, []int32{protocol.Success, protocol.FlowControl}) {

@@ -151,7 +151,8 @@ func TestChangesAddUpToTheTable(t *testing.T) {
 				r.perms = map[string]int32{}
 			}
 			for _, c := range configs {
-				if r.perms[c.TopicName] = c.Perm; c.ReadQueueNums == protocol.TopicDeleted {
+				r.perms[c.TopicName] = c.Perm
+				if c.ReadQueueNums == protocol.TopicDeleted {
 					delete(r.perms, c.TopicName)
 				}
 			}

@@ -165,7 +165,8 @@ func (r *revision[T]) add(element T, equalsFormer bool) {
 	if r.changed == nil && (!equalsFormer || r.length == len(r.last)) {
 		r.changed = append(make([]T, 0, r.lengthMax), r.last[:r.length]...)
 	}
-	if r.length++; r.changed != nil {
+	r.length++
+	if r.changed != nil {
 		r.changed = append(r.changed, element)
 	}
 }

@@ -161,7 +161,8 @@ func TestParkedPullByExpression(t *testing.T) {
 		}
 		begin := time.Now()
 		g.send(0, "T", 0, property("a", "2"), "match", protocol.Success)
-		if <-answered; time.Since(begin) > 100*time.Millisecond {
+		<-answered
+		if time.Since(begin) > 100*time.Millisecond {
 			t.Errorf("the match came after %v", time.Since(begin))
 		}
 	})
@@ -176,7 +177,8 @@ func TestVersionThatIsNeverToldIsAskedFor(t *testing.T) {
 			h := subscribed("g", version, "T")
 			h.ClientID, h.HeartbeatFingerprint, h.WithoutSub = "c", 7, !told
 			c := &h.ConsumerDataSet[0]
-			if c.SubscriptionDataSet[0].ExpressionType, c.SubscriptionDataSet[0].SubString = "SQL92", "a = 1"; !told {
+			c.SubscriptionDataSet[0].ExpressionType, c.SubscriptionDataSet[0].SubString = "SQL92", "a = 1"
+			if !told {
 				c.SubscriptionDataSet = nil
 			}
 			var header protocol.HeartbeatResponseHeader

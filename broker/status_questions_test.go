@@ -20,7 +20,8 @@ func TestAConsumerIsAskedForItsStatusOnceAtATime(t *testing.T) {
 			if r.Code != protocol.CodeGetConsumerRunningInfo {
 				return
 			}
-			if asked.Add(1); open.Add(1) > 1 {
+			asked.Add(1)
+			if open.Add(1) > 1 {
 				t.Error("the client has two questions at once")
 			}
 			withStack, _ := r.Ext.Get("jstackEnable")
@@ -45,7 +46,8 @@ func TestAConsumerIsAskedForItsStatusOnceAtATime(t *testing.T) {
 					}
 				})
 			}
-			if all.Wait(); asked.Load() != 2 {
+			all.Wait()
+			if asked.Load() != 2 {
 				t.Errorf("member %d asked the client %d times", member, asked.Load())
 			}
 		}

@@ -78,7 +78,8 @@ func TestTheSurveyMissesNoChange(t *testing.T) {
 			if got, want := sampler.Sample(), NewSampler(g.members[0].broker).Sample(); fmt.Sprint(got) != fmt.Sprint(want) {
 				t.Errorf("the sample is %+v, want %+v", got, want)
 			}
-			if drained += checkSurvey(t, m); t.Failed() {
+			drained += checkSurvey(t, m)
+			if t.Failed() {
 				t.Fatalf("after step %d", step)
 			}
 		}

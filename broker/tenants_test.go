@@ -341,7 +341,8 @@ func TestClientIDsBelongToTheirUser(t *testing.T) {
 		if !locked() {
 			t.Error("the lock is gone")
 		}
-		if pay.wantCode(at, protocol.Success, protocol.CodeUnregisterClient, leave, nil); locked() {
+		pay.wantCode(at, protocol.Success, protocol.CodeUnregisterClient, leave, nil)
+		if locked() {
 			t.Error("its own client cannot give the lock up")
 		}
 	})

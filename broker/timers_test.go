@@ -431,7 +431,8 @@ func TestMessagesThatWaitAfterAClockThatWasAhead(t *testing.T) {
 				g.send(wrong, "T", 1, "TIMER_DELAY_SEC\x01600\x02", "relative", protocol.Success)
 				g.send(wrong, "T", 1, fmt.Sprintf("TIMER_DELIVER_MS\x01%d\x02", time.Now().Add(48*time.Hour).UnixMilli()), "absolute", protocol.Success)
 				g.half(wrong, "T", "x")
-				if clocks[wrong].ahead.Store(0); dies {
+				clocks[wrong].ahead.Store(0)
+				if dies {
 					g.kill(wrong)
 					g.leader(wrong)
 				}

@@ -115,7 +115,8 @@ func (a *Admin) PlanTopic(ctx context.Context, addrs []string, c TopicChange) ([
 		if err != nil {
 			return nil, fmt.Errorf("topic %s at %s: %w", c.Name, addr, err)
 		}
-		if all[i] = (TopicChanged{Addr: addr, Was: was}); was != nil {
+		all[i] = (TopicChanged{Addr: addr, Was: was})
+		if was != nil {
 			is = *was
 			unmetRetention, _ = ext.Get(protocol.UnmetRetentionField)
 		}

@@ -101,7 +101,8 @@ func (a *Admin) eachInstances(ctx context.Context, group string, visit func(prot
 		if err == nil {
 			err = part.Decode(resp.Body)
 		}
-		if visit(part); IsCode(err, protocol.RequestCodeNotSupported) {
+		visit(part)
+		if IsCode(err, protocol.RequestCodeNotSupported) {
 			return nil
 		}
 		return err
@@ -193,7 +194,8 @@ func (a *Admin) RunningAt(ctx context.Context, addr string, h *protocol.Consumer
 	switch {
 	case err != nil:
 	case len(resp.Body) == 0:
-		if err = ErrSaysNothing; resp.Remark != "" {
+		err = ErrSaysNothing
+		if resp.Remark != "" {
 			err = fmt.Errorf("%w: %s", err, resp.Remark)
 		}
 	default:

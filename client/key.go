@@ -50,7 +50,8 @@ func (r *Route) QueueOf(k Key) (q Queue, ok bool) {
 		return q, false
 	}
 	q.Topic = r.Topic
-	if q.Broker, q.ID = selector.Queue(layout, message.HashCode(key)); compacted && key == k.Keys {
+	q.Broker, q.ID = selector.Queue(layout, message.HashCode(key))
+	if compacted && key == k.Keys {
 		q.ID = -1
 	}
 	return q, true

@@ -121,7 +121,8 @@ func (d documentDecoder) block(t *tree, v reflect.Value) {
 // entry adds a member to a map of inline keys.
 func (d documentDecoder) entry(m member, into reflect.Value) {
 	var text string
-	if d.value(m.name, m.tree, reflect.ValueOf(&text).Elem()); into.IsNil() {
+	d.value(m.name, m.tree, reflect.ValueOf(&text).Elem())
+	if into.IsNil() {
 		into.Set(reflect.MakeMap(into.Type()))
 	}
 	into.SetMapIndex(reflect.ValueOf(m.name), reflect.ValueOf(text))
@@ -134,7 +135,8 @@ func (d documentDecoder) value(key string, t *tree, v reflect.Value) {
 		d.refuse(t.at, key+" has no value", "")
 	case kind == reflect.Pointer:
 		to, before := reflect.New(v.Type().Elem()), len(d.problems)
-		if d.value(key, t, to.Elem()); len(d.problems) == before {
+		d.value(key, t, to.Elem())
+		if len(d.problems) == before {
 			v.Set(to)
 		}
 	case kind == reflect.Slice:
@@ -173,7 +175,8 @@ func (d documentDecoder) list(key string, t *tree, v reflect.Value) {
 			return
 		}
 		item := reflect.New(v.Type().Elem()).Elem()
-		if d.value(key, one, item); item.Kind() != reflect.Struct || one.kind == object {
+		d.value(key, one, item)
+		if item.Kind() != reflect.Struct || one.kind == object {
 			v.Set(reflect.Append(v, item))
 		}
 	}

@@ -109,8 +109,12 @@ func (w *documentWriter) value(v reflect.Value) string {
 		}
 		return "[" + strings.Join(items, ", ") + "]"
 	case v.Kind() == reflect.Map:
+		separator := ": "
+		if w.hcl {
+			separator = " = "
+		}
 		for key, item := range v.Seq2() {
-			items = append(items, w.value(key)+map[bool]string{true: " = ", false: ": "}[w.hcl]+w.value(item))
+			items = append(items, w.value(key)+separator+w.value(item))
 		}
 		slices.Sort(items)
 		return "{" + strings.Join(items, ", ") + "}"

@@ -83,7 +83,8 @@ func (m metered) Value(ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
 	}
 	v, diags := m.Expression.Value(ctx)
 	m.total.values += 100 * len(diags) // an error takes far more memory than a value
-	if m.count(v); m.total.exceeded() {
+	m.count(v)
+	if m.total.exceeded() {
 		return cty.DynamicVal, nil
 	}
 	return v, diags

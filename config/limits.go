@@ -94,7 +94,8 @@ func countTokens(text string) (n int) {
 		if continuesWord || (inNumber && isDigit) {
 			continue
 		}
-		if inWord, inNumber = isLetter, isDigit; c != ' ' && c != '\t' {
+		inWord, inNumber = isLetter, isDigit
+		if c != ' ' && c != '\t' {
 			n++
 		}
 	}

@@ -102,7 +102,10 @@ func TestOrdinaryFormsOfADocument(t *testing.T) {
 		"hcl: a template in a loop": `item = [for i, name in ["a", "b"] : {name = "${(name)}", count = "%{if i >= 0}2%{endif}"}]`,
 	} {
 		var got testDocument
-		format := map[bool]string{true: "hcl", false: "yaml"}[strings.HasPrefix(name, "hcl")]
+		format := "yaml"
+		if strings.HasPrefix(name, "hcl") {
+			format = "hcl"
+		}
 		if problems := DecodeDocument("f", format, []byte(text), []string{"NAME=a", "COUNT=2"}, &got); problems != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: got %+v: %v", name, got, problems)
 		}

@@ -174,7 +174,8 @@ func (b *Broker) place(g *layout.Group, from *moved) {
 			peers = append(peers, p)
 		}
 	}
-	if b.Peers = peers; b.Peer(b.Raft.PreferredLeader) == nil {
+	b.Peers = peers
+	if b.Peer(b.Raft.PreferredLeader) == nil {
 		b.Raft.PreferredLeader = ""
 	}
 }
@@ -200,7 +201,8 @@ func (c *Config) NodeHosts(node string) (host, raftHost string) {
 	for i := range c.Brokers {
 		if p := c.Brokers[i].Peer(node); p != nil {
 			raftHost, _, _ = SplitAddress(p.Raft) // validated
-			if host, _, _ = SplitAddress(p.Client); c.Brokers[i].OneAddress() {
+			host, _, _ = SplitAddress(p.Client)
+			if c.Brokers[i].OneAddress() {
 				host = raftHost
 			}
 			break

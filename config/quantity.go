@@ -76,7 +76,11 @@ func (f *field) meantBy(number string) string {
 		}
 		switch distance := math.Abs(math.Log(amount(v) / amount(f.usual))); {
 		case amount(v) == 0:
-			return fmt.Sprintf("write %q", map[bool]string{true: "0B", false: "0s"}[f.kind == size])
+			zero := "0s"
+			if f.kind == size {
+				zero = "0B"
+			}
+			return fmt.Sprintf("write %q", zero)
 		case distance <= math.Log(meantWithin):
 			near = append(near, proposal{text, distance})
 		}

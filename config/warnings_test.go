@@ -173,7 +173,11 @@ broker "G" {
 		}
 		l := load(t, Source{File: file})
 		named := strings.Count(l.Warnings.Error(), filepath.Join(dir, "secret")+" begins with a byte-order mark")
-		if want := map[bool]int{true: 3}[warns]; named != want {
+		want := 0
+		if warns {
+			want = 3
+		}
+		if named != want {
 			t.Errorf("%q: %d warnings, want %d: %v", mark, named, want, l.Warnings)
 		}
 		if got, err := l.Brokers[0].Raft.LoadSecret(); err != nil || string(got) != mark+secret {

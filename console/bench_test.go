@@ -55,7 +55,8 @@ func BenchmarkPages(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				w := httptest.NewRecorder()
-				if n.server.Handler().ServeHTTP(w, httptest.NewRequest("GET", "/v1/groups/g/"+path, nil)); w.Code != http.StatusOK {
+				n.server.Handler().ServeHTTP(w, httptest.NewRequest("GET", "/v1/groups/g/"+path, nil))
+				if w.Code != http.StatusOK {
 					b.Fatalf("%d %s", w.Code, w.Body)
 				}
 			}

@@ -117,7 +117,8 @@ func TestDeadLetters(t *testing.T) {
 		page := fetch[DeadLetters](c, n, anonymous, path+"/dead-letters?"+query)
 		var offsets []int64
 		for _, l := range page.Letters {
-			if offsets = append(offsets, l.Offset); l.Topic != "orders" || l.Attempts != 1 || l.Body != bodies[l.Offset] {
+			offsets = append(offsets, l.Offset)
+			if l.Topic != "orders" || l.Attempts != 1 || l.Body != bodies[l.Offset] {
 				t.Errorf("%s: %+v", query, l)
 			}
 		}
@@ -280,7 +281,8 @@ func TestSendTimeInMicroseconds(t *testing.T) {
 
 func TestResponseThatCannotBeEncodedIsAnError(t *testing.T) {
 	w := httptest.NewRecorder()
-	if reply(w, http.StatusOK, time.UnixMilli(1<<60)); w.Code != http.StatusInternalServerError || !strings.Contains(w.Body.String(), "year") {
+	reply(w, http.StatusOK, time.UnixMilli(1<<60))
+	if w.Code != http.StatusInternalServerError || !strings.Contains(w.Body.String(), "year") {
 		t.Errorf("%d %q", w.Code, w.Body)
 	}
 	older := &watchHandler{handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Content-Type", "application/json") })}

@@ -117,7 +117,11 @@ type NewRule struct {
 }
 
 func putRule(r *http.Request, n NewRule) admin.Operation {
-	rule := protocol.PolicyEntryInfo{Actions: n.Actions, Decision: map[bool]string{true: "Deny", false: "Allow"}[n.Deny], SourceIPs: n.From}
+	decision := "Allow"
+	if n.Deny {
+		decision = "Deny"
+	}
+	rule := protocol.PolicyEntryInfo{Actions: n.Actions, Decision: decision, SourceIPs: n.From}
 	return admin.PutRules(admin.UserSubject+r.PathValue("user"), rule, n.Resource)
 }
 

@@ -42,7 +42,8 @@ func (h *consumerHandler) getConsumers() http.HandlerFunc {
 		all := make([]ConsumerGroup, len(groups))
 		for n, g := range groups {
 			current := latest.Consumer(g.Name)
-			if all[n] = (ConsumerGroup{ConsumerGroup: g, RateOut: roundRate(current.Out)}); g.Lag > 0 {
+			all[n] = (ConsumerGroup{ConsumerGroup: g, RateOut: roundRate(current.Out)})
+			if g.Lag > 0 {
 				all[n].LagSeconds = int64(current.LagSeconds)
 			}
 		}

@@ -100,7 +100,8 @@ func (q *deadLetterQueue) read(at offset.Queue) (*DeadLetter, error) {
 	}
 	_ = client.Decompress(m) // a body with an unknown compression gets the encoding raw
 	l := &DeadLetter{Letter: deadletter.View(q.name, m), Position: int64(m.PhysicalOffset), Size: len(m.Body)}
-	if l.Offset = int64(at); !q.filter.Matches(&l.Letter) {
+	l.Offset = int64(at)
+	if !q.filter.Matches(&l.Letter) {
 		return nil, nil
 	}
 	return l, nil

@@ -260,7 +260,8 @@ func consumerFacts(sample *broker.ConsumerSample, latest *history.Snapshot) heal
 	if sample.Broadcasts {
 		return facts
 	}
-	if facts.Retries = sample.Retries; !sample.OldestRetry.IsZero() {
+	facts.Retries = sample.Retries
+	if !sample.OldestRetry.IsZero() {
 		facts.RetryAge = time.Since(sample.OldestRetry)
 	}
 	for _, p := range sample.Topics {

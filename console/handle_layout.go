@@ -77,7 +77,8 @@ func (w layoutUpdater) add(ctx context.Context, n *raftlog.Node, asked NewMember
 		return change()
 	}
 	c := layout.Command{AddMember: &layout.MemberChange{Group: g.Name, Node: asked.Node, Raft: asked.Address, NonVoter: !asked.Voter}}
-	if c.IgnoreSpace = asked.IgnoreSpace; asked.Rate > 0 {
+	c.IgnoreSpace = asked.IgnoreSpace
+	if asked.Rate > 0 {
 		c.Rate = &asked.Rate
 	}
 	unsent, isRemoved := w.send(ctx, c), g.Member(asked.Node) != nil && !g.RunsOn(asked.Node)

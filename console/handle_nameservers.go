@@ -269,15 +269,18 @@ func askNameServers[T any](ctx context.Context, servers []NameServer, ask func(c
 				return
 			}
 			time.AfterFunc(time.Until(soon), cancel)
-			if answers = append(answers, answer); asking == &registered {
+			answers = append(answers, answer)
+			if asking == &registered {
 				enough = true
 			}
 		})
 	}
-	if registered.Wait(); enough {
+	registered.Wait()
+	if enough {
 		cancel()
 	}
-	if others.Wait(); len(answers) == 0 {
+	others.Wait()
+	if len(answers) == 0 {
 		return nil, errors.Join(failed...)
 	}
 	return answers, nil

@@ -133,7 +133,8 @@ func (h *summaryHandler) remoteTotals(r *http.Request, group string) (all groupT
 func sumGroups(groups []string, parts []groupTotals) (s summary) {
 	topics, consumers := []topicTotal{}, []consumerTotal{}
 	for n, part := range parts {
-		if topics, consumers = append(topics, part.topics...), append(consumers, part.consumers...); part.missing {
+		topics, consumers = append(topics, part.topics...), append(consumers, part.consumers...)
+		if part.missing {
 			s.Missing = append(s.Missing, groups[n])
 		}
 	}

@@ -53,7 +53,8 @@ func listTopics(m Member, latest *history.Snapshot, c *caller, withSystem bool) 
 		v := viewTopic(st, t, of)
 		if !v.System { // system topics are not sampled
 			current := latest.Topic(t.Name)
-			if v.RateIn = roundRate(current.In); seesConsumers {
+			v.RateIn = roundRate(current.In)
+			if seesConsumers {
 				v.RateOut = roundRate(current.Out)
 			}
 		}

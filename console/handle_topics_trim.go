@@ -73,7 +73,8 @@ func trimTopic(ctx context.Context, o *operator, i *broker.Inspector, r *http.Re
 	planned := plan.Messages()
 	if !asked.DryRun && planned > 0 {
 		result := admin.Leaders{All: []admin.Leader{o.leader()}, Policy: changePolicy}.Each(serverContext(r), plan.Apply(topic))[0]
-		if o.changed = result.Status != admin.Failed; result.Err != nil {
+		o.changed = result.Status != admin.Failed
+		if result.Err != nil {
 			return nil, result.Err
 		}
 	}

@@ -196,7 +196,8 @@ func changeInPath[B, A any](rt *router, of changeOf[B], read func(i *broker.Insp
 			return answer, err
 		}
 		result := change(ctx, targets{Leaders: admin.Leaders{All: []admin.Leader{o.leader()}}, local: rt.local})[0]
-		if o.changed = result.Status != admin.Failed; result.Err != nil {
+		o.changed = result.Status != admin.Failed
+		if result.Err != nil {
 			return answer, result.Err
 		}
 		return read(i, r)

@@ -16,10 +16,12 @@ import (
 func TestAChangedTopicIsAnsweredWhenItIsKnownHere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		local, asked, began := &broker.Inspector{}, 0, time.Now()
-		if awaitApplied(t.Context(), local, func(*broker.Inspector) bool { asked++; return asked == 4 }); asked != 4 {
+		awaitApplied(t.Context(), local, func(*broker.Inspector) bool { asked++; return asked == 4 })
+		if asked != 4 {
 			t.Errorf("the member was asked %d times", asked)
 		}
-		if awaitApplied(t.Context(), local, func(*broker.Inspector) bool { return false }); time.Since(began) != 3*appliedEvery+readTimeout {
+		awaitApplied(t.Context(), local, func(*broker.Inspector) bool { return false })
+		if time.Since(began) != 3*appliedEvery+readTimeout {
 			t.Errorf("a change that never arrives was awaited until %v", time.Since(began))
 		}
 	})

@@ -114,7 +114,8 @@ func TestEveryMemberHasTheChartsAndFindings(t *testing.T) {
 	if hasNoConsumer() {
 		t.Error("a consumer group that commits offsets is said to have no consumer")
 	}
-	if c.sample(); !hasNoConsumer() {
+	c.sample()
+	if !hasNoConsumer() {
 		t.Error("a backlog without a consumer is not reported")
 	}
 	for consumer, want := range map[string]int{"billing": 1, "other": 0} {
@@ -279,7 +280,8 @@ func TestProxiedReadEndsWhenThePingFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, done := new(peers).withProxyDeadline(httptest.NewRequest("GET", "/v1/groups/a/topics", nil), port.Listener.Addr().String())
 		defer done()
-		if <-r.Context().Done(); !errors.Is(r.Context().Err(), context.Canceled) {
+		<-r.Context().Done()
+		if !errors.Is(r.Context().Err(), context.Canceled) {
 			t.Errorf("the read ended with %v", r.Context().Err())
 		}
 	})

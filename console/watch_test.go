@@ -44,7 +44,8 @@ func TestAHangingNodeHoldsUpNoPage(t *testing.T) {
 			s.handlers.watch.watch(page, httptest.NewRequestWithContext(ctx, "GET", "/v1/watch?path=/v1/nodes&path=/v1/cluster", nil))
 		})
 		time.Sleep(peerTimeout / 2)
-		if synctest.Wait(); len(page.lines) != 1 || !strings.HasPrefix(<-page.lines, "event: 1\n") {
+		synctest.Wait()
+		if len(page.lines) != 1 || !strings.HasPrefix(<-page.lines, "event: 1\n") {
 			t.Error("what the page shows beside the nodes waits for them")
 		}
 		time.Sleep(20 * time.Second)

@@ -150,12 +150,14 @@ func TestDoorsKeepTheirNames(t *testing.T) {
 			"dies": func(t *rapid.T) {
 				i := member.Draw(t, "member")
 				was := g.live[i]
-				if g.live[i] = false; !g.quorum() {
+				g.live[i] = false
+				if !g.quorum() {
 					g.live[i] = was
 					t.Skip("the group would be lost")
 				}
 				table.connClosed(epoch, uint64(i))
-				if settled = false; g.leader == i {
+				settled = false
+				if g.leader == i {
 					g.leader = -1
 				}
 			},
@@ -190,7 +192,8 @@ func TestDoorsKeepTheirNames(t *testing.T) {
 						t.Fatalf("%s has queues %+v", b.BrokerName, q)
 					}
 					var at int
-					if fmt.Sscanf(b.BrokerAddrs[0], "n%d:1", &at); !g.live[at] {
+					fmt.Sscanf(b.BrokerAddrs[0], "n%d:1", &at)
+					if !g.live[at] {
 						t.Fatalf("%s leads to %s, which is dead", b.BrokerName, b.BrokerAddrs[0])
 					}
 					if i > 0 && settled && at == g.leader {

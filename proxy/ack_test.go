@@ -135,7 +135,8 @@ func TestMessagesStayAwayFromNode(t *testing.T) {
 			{protocol.Java, 1, time.Second, time.Second},
 		} {
 			ses.Language = c.language
-			if s.reconsumed = c.delivery - 1; c.delivery > 0 {
+			s.reconsumed = c.delivery - 1
+			if c.delivery > 0 {
 				s.holding(t)
 			}
 			if _, err := s.proxy.ChangeInvisibleDuration(s.client(t.Context()), &pb.ChangeInvisibleDurationRequest{

@@ -57,7 +57,8 @@ func BenchmarkMessage(b *testing.B) {
 	for range 128 {
 		running.Go(func() {
 			for begun.Add(1) <= int64(b.N) {
-				if l.ahead <- struct{}{}; !l.send(ctx) {
+				l.ahead <- struct{}{}
+				if !l.send(ctx) {
 					b.Error("a send has failed")
 					l.done()
 				}

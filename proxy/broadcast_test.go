@@ -193,7 +193,8 @@ func TestInstancesThatHaveLeftLeaveNothingBehind(t *testing.T) {
 			a.wantLags(0)
 			pass(untilPlacesExpire)
 			after := a.stateBytes()
-			if t.Logf("a snapshot has %d bytes, and had %d before", after, before); after > before+64 { // it lists one more snapshot point
+			t.Logf("a snapshot has %d bytes, and had %d before", after, before)
+			if after > before+64 { // it lists one more snapshot point
 				t.Error("the state has grown")
 			}
 		}

@@ -112,7 +112,8 @@ func TestALiteReceiveWaitsAtEveryBrokerGroup(t *testing.T) {
 				sendLite(t, app, name, id)
 			})
 			got := l.expect(id)
-			if <-sent; got[0].SystemProperties.GetDeliveryAttempt() != 1 {
+			<-sent
+			if got[0].SystemProperties.GetDeliveryAttempt() != 1 {
 				t.Errorf("%v", got[0])
 			}
 			l.ack(got...)
@@ -153,7 +154,8 @@ func TestOnlyTheHomeOfALiteTopicTellsItsOwnerToUnsubscribe(t *testing.T) {
 		sendLite(t, app, first, "0")
 		old.expect()
 		successor.sync(pb.LiteSubscriptionAction_COMPLETE_ADD, pb.Code_OK, names...)
-		if successor.expect("0"); len(successor.unsubscribed()) > 0 {
+		successor.expect("0")
+		if len(successor.unsubscribed()) > 0 {
 			t.Errorf("the owner was told to unsubscribe from %q", successor.unsubscribed())
 		}
 
@@ -169,7 +171,8 @@ func TestOnlyTheHomeOfALiteTopicTellsItsOwnerToUnsubscribe(t *testing.T) {
 
 		// A waiting receive learns of a takeover too.
 		time.AfterFunc(time.Second, func() { old.subscribe(first) })
-		if successor.expect(); !slices.Equal(successor.unsubscribed(), []string{first}) {
+		successor.expect()
+		if !slices.Equal(successor.unsubscribed(), []string{first}) {
 			t.Errorf("the owner was told to unsubscribe from %q, want %s", successor.unsubscribed(), first)
 		}
 	})

@@ -55,7 +55,8 @@ func TestManyLiteSubscribers(t *testing.T) {
 				for ctx.Err() == nil {
 					poll, cancel := context.WithTimeout(as(ctx, name), consume.PollMax+3*time.Second)
 					messages, _ := messagesFor(poll, l.app, req)
-					if cancel(); len(messages) == 1 && messages[0].SystemProperties.GetLiteTopic() == name {
+					cancel()
+					if len(messages) == 1 && messages[0].SystemProperties.GetLiteTopic() == name {
 						l.ack(messages...)
 						delivered.Add(1)
 					}

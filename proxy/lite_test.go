@@ -222,7 +222,8 @@ func TestALitePushConsumerGetsOneMessageOfEachLiteTopicAtATime(t *testing.T) {
 			Group: groupG, Topic: topicT, ReceiptHandle: got[1].SystemProperties.GetReceiptHandle(), LiteTopic: proto.String("b"),
 		})
 		l.want("dead letter", dead.GetStatus(), err, pb.Code_OK)
-		if l.expect("a1", "b1"); c.stored("%DLQ%g") != 1 {
+		l.expect("a1", "b1")
+		if c.stored("%DLQ%g") != 1 {
 			t.Errorf("%d dead letters", c.stored("%DLQ%g"))
 		}
 	})

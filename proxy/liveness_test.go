@@ -116,7 +116,8 @@ func TestAnEmptyCacheShowsThatAnAnswerWasLost(t *testing.T) {
 			c.alive(t.Context(), 30*time.Second)
 			c.changed()
 			c.batch = tt.after
-			if c.receive("next", 0, 0); (len(c.changed()) > 0) != tt.isLost {
+			c.receive("next", 0, 0)
+			if (len(c.changed()) > 0) != tt.isLost {
 				t.Errorf("%s: given back is not %t", tt.name, tt.isLost)
 			}
 		})
@@ -194,7 +195,8 @@ func TestAReceiveThatOutlastsItsConsumerGetsNothing(t *testing.T) {
 			pop := <-s.pops
 			s.proxy.sessions.End(t.Context(), session.Of(a.ctx))
 			s.give(pop, 10, 11)
-			if <-done; len(a.got) > 0 {
+			<-done
+			if len(a.got) > 0 {
 				t.Errorf("push %t: the consumer got %v", push, a.got)
 			}
 			isBack(t, s.changed(), 10, 11)

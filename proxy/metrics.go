@@ -39,7 +39,8 @@ func (i *interceptor) ended(method string, code pb.Code) {
 		return
 	}
 	counter := i.requests.WithLabelValues(path.Base(method), code.String())
-	if counter.Inc(); code == pb.Code_OK {
+	counter.Inc()
+	if code == pb.Code_OK {
 		i.successes.Store(method, counter)
 	}
 }

@@ -97,7 +97,8 @@ func TestWithoutNotificationsTheNamedGroupGetsALongPoll(t *testing.T) {
 		for range 3 {
 			var h protocol.PopMessageHeader
 			r := <-s.pops
-			if s.decode(&h, r); h.PollTime > 0 {
+			s.decode(&h, r)
+			if h.PollTime > 0 {
 				longPoll = r
 			} else {
 				r.ReplyCode(protocol.PollingTimeout, "")

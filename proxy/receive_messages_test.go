@@ -97,12 +97,14 @@ func TestAMessageThatAClientCannotReadBlocksNoOther(t *testing.T) {
 				}
 				for range 8 {
 					got, err := receiveOrFail(t.Context(), app, req)
-					if pass(time.Second); err == nil {
+					pass(time.Second)
+					if err == nil {
 						attempt += "'"
 					}
 					for _, m := range got {
 						system := m.SystemProperties
-						if consumed = append(consumed, system.MessageId); system.GetDeliveryAttempt() != 1 {
+						consumed = append(consumed, system.MessageId)
+						if system.GetDeliveryAttempt() != 1 {
 							t.Errorf("%s arrives at attempt %d", system.MessageId, system.GetDeliveryAttempt())
 						}
 						if _, err := app.AckMessage(as(t.Context(), "consumer"),

@@ -111,7 +111,8 @@ func TestTheFactorAppliesAcrossBrokerGroups(t *testing.T) {
 	withPriorityGroups(t, "50", func(t *testing.T, g *priorityGroups) {
 		g.sendTo(groupName, 0)
 		for range 60 {
-			if g.sendTo(secondGroup, 7); slices.Contains(g.receive(groupName, 1), 0) {
+			g.sendTo(secondGroup, 7)
+			if slices.Contains(g.receive(groupName, 1), 0) {
 				return
 			}
 		}

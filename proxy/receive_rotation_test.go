@@ -79,7 +79,8 @@ func TestATopicIsNotWatchedAfterItsConsumerHasUnsubscribed(t *testing.T) {
 		}
 		send(t, app, newMessage("old", "id"), pb.Code_OK)
 		began := time.Now()
-		if receives(t, app, receiveOf("new", time.Hour)); time.Since(began) < time.Second {
+		receives(t, app, receiveOf("new", time.Hour))
+		if time.Since(began) < time.Second {
 			t.Error("a message of the old topic has ended the receive")
 		}
 	})

@@ -220,7 +220,8 @@ func isBack(t *testing.T, changes []protocol.ChangeInvisibleTimeHeader, offsets 
 	t.Helper()
 	var got []int64
 	for _, c := range changes {
-		if got = append(got, c.Offset); c.InvisibleTime != 0 || !c.Suspend || !c.Renew {
+		got = append(got, c.Offset)
+		if c.InvisibleTime != 0 || !c.Suspend || !c.Renew {
 			t.Errorf("lease was changed with %+v", c)
 		}
 	}

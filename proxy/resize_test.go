@@ -103,7 +103,8 @@ func TestMessageGroupsDoNotWaitForNameServersThatAreDown(t *testing.T) {
 		c.net.Cut("ns", ownProxyHost)
 		pass(placement.RouteDelay)
 		began := time.Now()
-		if send(t, app, movingMessage("second"), pb.Code_OK); time.Since(began) >= brokers.RefreshMax {
+		send(t, app, movingMessage("second"), pb.Code_OK)
+		if time.Since(began) >= brokers.RefreshMax {
 			t.Errorf("the send took %v of virtual time", time.Since(began))
 		}
 	})

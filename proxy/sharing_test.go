@@ -272,7 +272,8 @@ func TestOnlyTheMessageThatKillsItsConsumersBecomesADeadLetter(t *testing.T) {
 			w.offer(12)
 			in := w.join(consume.DefaultListeners)
 			for range 500 {
-				if pass(time.Second); kills.Swap(false) {
+				pass(time.Second)
+				if kills.Swap(false) {
 					in.Close()
 					in = w.join(consume.DefaultListeners)
 				}

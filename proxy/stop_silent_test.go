@@ -14,7 +14,8 @@ func TestSilentConnectionDoesNotHoldUpAStop(t *testing.T) {
 		c.sim.Must(err)
 		began := time.Now()
 		c.members[0].stop()
-		if <-c.members[0].proxyEnded; time.Since(began) > prefaceMax+stopMax {
+		<-c.members[0].proxyEnded
+		if time.Since(began) > prefaceMax+stopMax {
 			t.Errorf("the stop took %v", time.Since(began))
 		}
 	})

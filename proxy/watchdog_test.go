@@ -52,7 +52,8 @@ func TestASlowLeaderKeepsItsRequests(t *testing.T) {
 		defer in.Close()
 		c.net.SetLatency("127.0.0.1", hostOf(0), 6*brokers.PingTime)
 		send(t, c.dial(0), newMessage("T", "id"), pb.Code_OK)
-		if pass(7 * brokers.PingTime); team.Report().Finished[0] != 1 {
+		pass(7 * brokers.PingTime)
+		if team.Report().Finished[0] != 1 {
 			t.Error("the answer to the long poll was lost")
 		}
 	})
@@ -66,7 +67,8 @@ func TestASidecarReturnsMessagesOnlyIfItsApplicationHasExited(t *testing.T) {
 				_, in := c.localProxy(ctx, time.Hour)
 				defer in.Close()
 				send(t, c.dial(0), newMessage("T", "id"), pb.Code_OK)
-				if pass(time.Second); exited {
+				pass(time.Second)
+				if exited {
 					in.Close()
 				}
 				pass(time.Second)

@@ -204,7 +204,8 @@ func (c *copies) try(ctx context.Context, in *instance, s *copyState, b wire.Bac
 	}
 	s.mu.Lock()
 	was := s.mu.paused
-	if s.mu.paused = paused; !ok {
+	s.mu.paused = paused
+	if !ok {
 		s.mu.heldAt = time.Now()
 	}
 	s.mu.Unlock()

@@ -48,7 +48,8 @@ func TestChangedSecretsAreTriedAtOnce(t *testing.T) {
 					}
 				}
 			}
-			if slices.Sort(failing); strings.Join(failing, " ") != step.failing {
+			slices.Sort(failing)
+			if strings.Join(failing, " ") != step.failing {
 				t.Errorf("%+v: connections fail %v the odd member", step, failing)
 			}
 		}

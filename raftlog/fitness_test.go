@@ -74,7 +74,8 @@ func machineOf(name string) int { return int(name[1] - '0') }
 
 func (m *machines) tune(o *Options) {
 	i := machineOf(o.Name)
-	if o.Level = 14; o.Name == m.older {
+	o.Level = 14
+	if o.Name == m.older {
 		o.Level = 13
 	}
 	o.Space.Level = 13

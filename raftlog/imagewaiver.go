@@ -54,7 +54,8 @@ func (w *snapshotWaiver) everyMajorityHas(ctx context.Context, index offset.Inde
 		if s.Suffrage != raft.Voter {
 			continue
 		}
-		if voters++; ServerID(s.ID) != w.engine.self {
+		voters++
+		if ServerID(s.ID) != w.engine.self {
 			holders = append(holders, ServerID(s.ID))
 		}
 	}

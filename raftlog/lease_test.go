@@ -63,7 +63,8 @@ func TestALeaderUnderLoadSeldomLooksWhoVotes(t *testing.T) {
 		l.lead(true, 7)
 		for range 10_000 {
 			time.Sleep(100 * time.Microsecond)
-			if l.answered(7); !l.valid() {
+			l.answered(7)
+			if !l.valid() {
 				t.Fatal("the lease has ended")
 			}
 		}

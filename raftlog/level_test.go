@@ -63,7 +63,8 @@ func TestAnOldProgramDoesNotGoOnAlone(t *testing.T) {
 		old := start(1)
 		select {
 		case err := <-old.ended:
-			if old.ended <- nil; !errors.Is(err, wire.ErrTooOld) {
+			old.ended <- nil
+			if !errors.Is(err, wire.ErrTooOld) {
 				t.Errorf("the old program ended with %v", err)
 			}
 		case <-time.After(10 * time.Second):

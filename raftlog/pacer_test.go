@@ -37,7 +37,8 @@ func TestWhenAHoldPays(t *testing.T) {
 				got = p.observe(ph.took, ph.unanswered)
 			}
 		}
-		if got.limit = got.limit.Round(ms); got != tt.want {
+		got.limit = got.limit.Round(ms)
+		if got != tt.want {
 			t.Errorf("%s: %+v, want %+v", tt.name, got, tt.want)
 		}
 	}

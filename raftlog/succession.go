@@ -42,7 +42,8 @@ func (s *successions) changed(now Leadership) {
 		return
 	}
 	heard := s.heard
-	if s.heard = (time.Time{}); now == s.known {
+	s.heard = (time.Time{})
+	if now == s.known {
 		return
 	}
 	switch {

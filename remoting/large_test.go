@@ -55,7 +55,8 @@ func TestBufferGrowsToTwiceTheLastLargeFrame(t *testing.T) {
 			if used := o.budget.Used(); used != want {
 				t.Errorf("the budget counts %d bytes, want %d", used, want)
 			}
-			if f.end(); o.budget.Used() != 0 {
+			f.end()
+			if o.budget.Used() != 0 {
 				t.Errorf("the budget counts %d bytes after the end", o.budget.Used())
 			}
 		})

@@ -28,7 +28,8 @@ func (r *Request) Pack() {
 
 // DropFields empties Ext and lets another request use its memory. Only the one who may answer the request calls it.
 func (r *Request) DropFields() {
-	if r.Ext = nil; r.room == nil {
+	r.Ext = nil
+	if r.room == nil {
 		return
 	}
 	*r.room = fieldRoom{}

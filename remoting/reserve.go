@@ -95,7 +95,8 @@ func (r *Request) ReserveReply(size int) bool {
 }
 
 func (r *Request) keepReply(size int) {
-	if r.replyReserved.Store(int64(size)); r.Answered() {
+	r.replyReserved.Store(int64(size))
+	if r.Answered() {
 		r.ReleaseReply()
 	}
 }
@@ -123,7 +124,8 @@ func (r *Request) AwaitReply(size int, again func()) {
 		}
 		r.keepReply(size)
 		r.replyUnused.Store(true)
-		if again(); r.replyUnused.Swap(false) {
+		again()
+		if r.replyUnused.Swap(false) {
 			r.ReleaseReply()
 		}
 	})

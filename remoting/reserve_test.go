@@ -45,7 +45,8 @@ func TestLargeRequestsOfAllServersHaveOneBudget(t *testing.T) {
 		}
 		for range 4 {
 			r := <-held
-			if r.Discard(); !bytes.Equal(r.Body, body) {
+			r.Discard()
+			if !bytes.Equal(r.Body, body) {
 				t.Error("a body has changed")
 			}
 		}
@@ -102,7 +103,8 @@ func TestSlowClientsDoNotKeepTheBudget(t *testing.T) {
 					sent := make(chan struct{})
 					go func() { other.send(request); close(sent) }()
 					code := other.receive().Code
-					if <-sent; code != protocol.SystemBusy {
+					<-sent
+					if code != protocol.SystemBusy {
 						break
 					}
 				}

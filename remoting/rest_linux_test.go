@@ -239,7 +239,8 @@ func TestFewFramesKeepNoReader(t *testing.T) {
 		silence time.Duration
 		rare    bool
 	}{{0, true}, {0, true}, {0, true}, {0, false}, {quietAfter - 1, false}, {quietAfter, true}, {0, true}} {
-		if f.count(tt.silence); f.rare != tt.rare {
+		f.count(tt.silence)
+		if f.rare != tt.rare {
 			t.Errorf("frame %d, after %v: rare is %t", i, tt.silence, f.rare)
 		}
 	}

@@ -23,7 +23,10 @@ func valueOf(t *testing.T, expression string, properties map[string]string) stri
 	v := e.root.value(asked)
 	want := "null"
 	if v.kind == boolean {
-		want = map[bool]string{true: "true", false: "false"}[v.truth]
+		want = "false"
+		if v.truth {
+			want = "true"
+		}
 	}
 	if got := e.Matches(maps.All(properties)); got != (want == "true") {
 		t.Errorf("%s: matches = %v, its value is %s", expression, got, want)

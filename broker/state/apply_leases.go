@@ -26,7 +26,8 @@ func (m *machine) applyTakeMessages(_ entry, payload []byte, r *raftlog.Result) 
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	consumer := offsetsOf(m).find(p.group, p.topic, p.queue)
-	if r.Code = Stale; consumer == nil || consumer.offset == Undecided || consumer.generation != p.generation || ResetUntold(consumer.generation) {
+	r.Code = Stale
+	if consumer == nil || consumer.offset == Undecided || consumer.generation != p.generation || ResetUntold(consumer.generation) {
 		return
 	}
 	table := leasesOf(m)
@@ -145,7 +146,8 @@ func (m *machine) changeLeases(p *leasePayload, r *raftlog.Result, change func(t
 	defer m.mu.Unlock()
 	t := leasesOf(m)
 	l, consumer := t.get(string(p.group), string(p.topic), p.queue), offsetsOf(m).find(p.group, p.topic, p.queue)
-	if r.Code = Stale; l == nil || len(l.blocks) == 0 || consumer == nil {
+	r.Code = Stale
+	if l == nil || len(l.blocks) == 0 || consumer == nil {
 		return
 	}
 	r.Code = OK

@@ -91,7 +91,8 @@ func TestIntervalIsRepairedOnlyFromTheLogAndByThePresentLeader(t *testing.T) {
 	m.must(mark)
 	m.checkpoint()
 	m.restart()
-	if m.catchUp(); !m.state.Archive().Record(at).Damaged {
+	m.catchUp()
+	if !m.state.Archive().Record(at).Damaged {
 		t.Fatal("a restart has lost the mark")
 	}
 	replace := func(owner uint32, term offset.Term, number uint64) []byte {

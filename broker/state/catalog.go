@@ -271,7 +271,8 @@ func (t *recordTable) set(rec *CatalogRecord) {
 		t.byName[rec.section()] = map[string]*CatalogRecord{}
 	}
 	t.byName[rec.section()][rec.Name] = rec
-	if t.count++; rec.Value == "" {
+	t.count++
+	if rec.Value == "" {
 		t.tombstones++
 	}
 }
@@ -279,7 +280,8 @@ func (t *recordTable) set(rec *CatalogRecord) {
 func (t *recordTable) unset(k CatalogKey) {
 	if old := t.byName[k.section()][k.Name]; old != nil {
 		delete(t.byName[k.section()], k.Name)
-		if t.count--; old.Value == "" {
+		t.count--
+		if old.Value == "" {
 			t.tombstones--
 		}
 	}

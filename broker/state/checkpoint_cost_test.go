@@ -56,7 +56,8 @@ func TestACheckpointWaitsUntilItCostsNoMoreThanTheLog(t *testing.T) {
 				t.Errorf("%s: saved: %t", name, saved)
 			}
 			want := m.digest()
-			if m.restart(); m.digest() != want {
+			m.restart()
+			if m.digest() != want {
 				t.Errorf("%s: the state differs after a crash", name)
 			}
 		})

@@ -121,7 +121,8 @@ func BenchmarkDedupIndex(b *testing.B) {
 		key := SendKey{Topic: 1, Fingerprint: uint64(n) * 0x9e3779b97f4a7c15, Window: 2 * time.Minute}
 		s.FindSend(key)
 		m.meta.wallTime = int64(n) * 1000 / perSecond
-		if dedupOf(m).add(m, key, offset.Physical(n), m.meta.wallTime); n%(5*perSecond) == 0 {
+		dedupOf(m).add(m, key, offset.Physical(n), m.meta.wallTime)
+		if n%(5*perSecond) == 0 {
 			m.forgetChanges()
 		}
 	}
@@ -130,7 +131,8 @@ func BenchmarkDedupIndex(b *testing.B) {
 	for ; n < filled; n++ {
 		if n%perSecond == 0 {
 			runtime.GC()
-			if runtime.ReadMemStats(&memory); memory.HeapAlloc > most {
+			runtime.ReadMemStats(&memory)
+			if memory.HeapAlloc > most {
 				most = memory.HeapAlloc
 				entries, _ = s.DedupEntries()
 			}

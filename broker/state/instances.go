@@ -66,24 +66,28 @@ func (m *machine) applyChangeInstances(e entry, payload []byte, r *raftlog.Resul
 	p := reader{src: payload}
 	k := p.instancesKey()
 	change, ok := instances.DecodeChange(p.src)
-	if r.Code = Invalid; !ok || p.bad {
+	r.Code = Invalid
+	if !ok || p.bad {
 		return
 	}
 	t := m.topics.get(k.Topic)
-	if r.Code = NoSuchTopic; t == nil && !instances.ConcernsLightQueue(k, change) {
+	r.Code = NoSuchTopic
+	if t == nil && !instances.ConcernsLightQueue(k, change) {
 		return
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	env := instances.Env{WallTime: e.wallTime, GroupTime: m.meta.groupTime}
-	if env.Translate = func(o offset.Queue) offset.Queue { return o }; t != nil {
+	env.Translate = func(o offset.Queue) offset.Queue { return o }
+	if t != nil {
 		env.Translate = func(o offset.Queue) offset.Queue { return m.withinQueueLocked(t, k.Queue, o) }
 	}
 	if consumer := offsetsOf(m).get(k.Group, k.Topic, k.Queue); consumer != nil {
 		env.Generation = consumer.generation
 	}
 	row := instancesOf(m).Table[k.Group][k]
-	if r.Code = Stale; change.Apply(&row, env) {
+	r.Code = Stale
+	if change.Apply(&row, env) {
 		r.Code, e.out.subscribed = OK, e.out.subscribed || k.Queue == WholeTopic
 		m.putInstancesLocked(k, row)
 	}

@@ -155,7 +155,8 @@ func (s *State) Standing(q GroupQueue, message offset.Queue) (is Standing, one L
 		if b == nil || !b.notFresh.has(place) {
 			return
 		}
-		if is = Done; !b.settled.has(place) {
+		is = Done
+		if !b.settled.has(place) {
 			is, one = Taken, l.at(message).toLease(message)
 		}
 	})

@@ -178,7 +178,8 @@ func (l *leasesModel) change(t *rapid.T) {
 			want = Stale
 			continue
 		}
-		if one.Until = l.m.groupTime + c.Lease.Milliseconds(); c.Fence > 0 {
+		one.Until = l.m.groupTime + c.Lease.Milliseconds()
+		if c.Fence > 0 {
 			one.Fence = c.Fence
 		}
 		if c.Uncounted {

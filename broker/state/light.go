@@ -78,7 +78,8 @@ func (m *machine) lightEntry(e *entry) light.Entry {
 // admitLight completes r and returns false if the light queues of a message refuse it.
 func (m *machine) admitLight(p *messagePayload, r *raftlog.Result) bool {
 	code, skipped := lightOf(m).Admit(p.key.Topic, p.dispatch)
-	if r.Code = code; skipped != nil {
+	r.Code = code
+	if skipped != nil {
 		r.Detail = skipped
 	}
 	return code == OK

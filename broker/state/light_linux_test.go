@@ -60,7 +60,8 @@ func BenchmarkMillionLightQueues(b *testing.B) {
 				out.reset()
 				entry := raftlog.Committed{Index: m.meta.applied + 1, Data: batch(m.meta.groupTime+2, 0, subs...)}
 				results, _ := m.apply(&entry, &out)
-				if subs = subs[:0]; results[0].Code != OK {
+				subs = subs[:0]
+				if results[0].Code != OK {
 					b.Fatalf("%s: result %d", name, results[0].Code)
 				}
 				if (i+1)%perCheckpoint == 0 || i == count-1 {

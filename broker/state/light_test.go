@@ -37,7 +37,11 @@ func lightBodies(t tester, queue string, all []LightMessage) (bodies []string) {
 		sent, _ := message.Property(m.Properties, "sent")
 		var offsets []string
 		for name := range strings.SplitSeq(sent, ",") {
-			offsets = append(offsets, map[bool]string{true: fmt.Sprint(int64(one.Offset)), false: "-1"}[name == queue])
+			at := "-1"
+			if name == queue {
+				at = fmt.Sprint(int64(one.Offset))
+			}
+			offsets = append(offsets, at)
 		}
 		want := map[string]string{"sent": sent, "INNER_MULTI_DISPATCH": sent, "INNER_MULTI_QUEUE_OFFSET": strings.Join(offsets, ",")}
 		if err != nil || size != len(one.Stored) || !maps.Equal(message.ParseProperties(m.Properties), want) {
@@ -272,7 +276,8 @@ func lightHistory(t *testing.T, random *rand.Rand, keepLog bool) {
 			if renumbered && len(got) > len(want) { // an offset from before a restore reads the queue again
 				got = got[len(got)-len(want):]
 			}
-			if unread[name] = nil; !slices.Equal(got, want) {
+			unread[name] = nil
+			if !slices.Equal(got, want) {
 				t.Fatalf("step %d: %s gave %v, want %v", step, name, got, want)
 			}
 			m.must(light.AppendCommits(nil, light.Commit{Queue: name, Group: "g", Offset: position[name]}))
@@ -304,13 +309,15 @@ func lightHistory(t *testing.T, random *rand.Rand, keepLog bool) {
 			m.checkpoint()
 		default:
 			want := m.digest()
-			if m.kill(); choice == 39 {
+			m.kill()
+			if choice == 39 {
 				if err := os.Remove(m.realDir + "/" + databaseName); err != nil {
 					t.Fatal(err)
 				}
 			}
 			m.start()
-			if m.catchUp(); m.digest() != want {
+			m.catchUp()
+			if m.digest() != want {
 				t.Fatalf("step %d: another digest after a restart", step)
 			}
 		}

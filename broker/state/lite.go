@@ -63,7 +63,8 @@ func (m *machine) applyChangeLiteSubscriptions(_ entry, payload []byte, r *raftl
 	m.mu.Lock()
 	outcome := liteSubscriptionsOf(m).Apply(c)
 	m.mu.Unlock()
-	if r.Code, r.Detail = OK, outcome; outcome.OverQuota || outcome.TableFull {
+	r.Code, r.Detail = OK, outcome
+	if outcome.OverQuota || outcome.TableFull {
 		r.Code = Stale
 	}
 }

@@ -296,7 +296,8 @@ func (rd MessageReader) ByKeys(hashes []uint32, begin, end int64, limit int) ite
 		left := limit
 		yieldAll := func(found []offset.Physical, err error) (more bool) {
 			for _, p := range found[:min(len(found), left)] {
-				if left--; !yield(p, nil) {
+				left--
+				if !yield(p, nil) {
 					return false
 				}
 			}
@@ -353,7 +354,8 @@ func (rd MessageReader) searchIntervals(c *coldArchive, low, high int, hashes []
 			} else {
 				failures[i] = rd.state.Await(rd.ctx, try) // fetches the tables of all classes at the same time
 			}
-			if found[i] = append(found[i], positions...); failures[i] != nil {
+			found[i] = append(found[i], positions...)
+			if failures[i] != nil {
 				return
 			}
 		}

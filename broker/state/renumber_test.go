@@ -197,7 +197,8 @@ func TestOutdatedOffsetsAreReported(t *testing.T) {
 	})
 	want := func(after string, topics ...uint32) {
 		t.Helper()
-		if slices.Sort(reported); !slices.Equal(reported, topics) {
+		slices.Sort(reported)
+		if !slices.Equal(reported, topics) {
 			t.Errorf("after %s: topics %v, want %v", after, reported, topics)
 		}
 		reported = nil

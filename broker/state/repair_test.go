@@ -46,7 +46,8 @@ func TestDamagedBlocksAreRepairedFromTheirPartOfTheLog(t *testing.T) {
 			m := newMember(t, func(o *Options) { o.Logger = hclog.New(&hclog.LoggerOptions{Output: &logged}) })
 			topic := m.createTopic("A", 2)
 			for sent := range messages {
-				if m.append(send(topic.ID, 1, int64(sent), "other"), send(topic.ID, 0, int64(sent), "wanted")); tt.prepare != nil {
+				m.append(send(topic.ID, 1, int64(sent), "other"), send(topic.ID, 0, int64(sent), "wanted"))
+				if tt.prepare != nil {
 					tt.prepare(m, topic, sent)
 				}
 			}
@@ -68,7 +69,8 @@ func TestDamagedBlocksAreRepairedFromTheirPartOfTheLog(t *testing.T) {
 			m.restart()
 			m.host.fatal = nil
 			got, err := m.state.Units(nil, k, first, messages)
-			if m.restart(); err != nil || !slices.Equal(got, want) || len(m.host.fatal) > 0 {
+			m.restart()
+			if err != nil || !slices.Equal(got, want) || len(m.host.fatal) > 0 {
 				t.Errorf("%d of %d units are read: %v, %v", len(got), len(want), err, m.host.fatal)
 			}
 			m.kill()
@@ -111,7 +113,8 @@ func TestAnInterruptedRebuildGoesOn(t *testing.T) {
 				return nil
 			})
 			err = m.tryStart()
-			if remove(); err != nil {
+			remove()
+			if err != nil {
 				m.state = nil
 				m.host.log.Close()
 			}

@@ -62,7 +62,8 @@ func (t *sortedTable[V]) merged() []V {
 	list, rest := make([]V, 0, len(t.list)+len(t.changed)), t.list
 	for _, name := range slices.Sorted(maps.Keys(t.changed)) {
 		at, found := slices.BinarySearchFunc(rest, name, func(v V, name string) int { return cmp.Compare(t.nameOf(v), name) })
-		if list, rest = append(list, rest[:at]...), rest[at:]; found {
+		list, rest = append(list, rest[:at]...), rest[at:]
+		if found {
 			rest = rest[1:]
 		}
 		if v := t.get(name); v != none {

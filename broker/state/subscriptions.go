@@ -87,7 +87,8 @@ func (m *machine) removeSubscriptionLocked(group, topic string) {
 	t := subscriptionsOf(m)
 	if _, ok := t[group][topic]; ok {
 		m.removeRecord(tableSubscriptions, subscriptionKey(group, topic))
-		if delete(t[group], topic); len(t[group]) == 0 {
+		delete(t[group], topic)
+		if len(t[group]) == 0 {
 			delete(t, group)
 		}
 	}
@@ -119,7 +120,8 @@ func (m *machine) applyNoteSubscription(e entry, payload []byte, r *raftlog.Resu
 	p := reader{src: payload}
 	group, topic := string(p.name()), string(p.name())
 	note, ok := subscription.Decode(group, topic, p.src)
-	if r.Code = Invalid; !ok || p.bad {
+	r.Code = Invalid
+	if !ok || p.bad {
 		return
 	}
 	r.Code = OK
@@ -152,7 +154,8 @@ func AppendEndSubscription(dst []byte, group, topic string, unusedAfter int64, w
 func (m *machine) applyEndSubscription(_ entry, payload []byte, r *raftlog.Result) {
 	p := reader{src: payload}
 	group, topic, unusedAfter, withOffsets := string(p.name()), string(p.name()), p.int64(), p.bool()
-	if r.Code = Invalid; !p.ok() {
+	r.Code = Invalid
+	if !p.ok() {
 		return
 	}
 	r.Code = OK

@@ -42,7 +42,8 @@ type queueBegin struct {
 // Run is VerifyDir. If one of the functions has ended it, the error is that function's.
 func (c Verification) Run(fsys vfs.FS, dir, realDir string) (Report, error) {
 	v := verifier{Verification: c, fs: fsys, dir: dir, seen: map[string]bool{}}
-	if v.run(realDir); v.stopped != nil {
+	v.run(realDir)
+	if v.stopped != nil {
 		return v.report, v.stopped
 	}
 	return v.report, errors.Join(v.report.Problems...)

@@ -59,7 +59,8 @@ func IsLocalProxy(in File) bool {
 func ForBroker(in File, proxy *File, m Machine) (*Process, error) {
 	f := read(in)
 	c := conversion{config: config.Default(), files: []*file{f}}
-	if c.spell(); proxy != nil {
+	c.spell()
+	if proxy != nil {
 		c.proxies = []*file{c.readProxy(*proxy, 1)}
 	} else {
 		c.config.GRPC.Listen = "" // mqproxy may run on the same machine
@@ -166,7 +167,8 @@ func (c *conversion) finish(p *Process, honoured ...string) (*Process, error) {
 	if len(c.problems) > 0 {
 		return nil, c.problems
 	}
-	if honoured = append(honoured, "authenticationEnabled", "authorizationEnabled"); p.Metrics != "" {
+	honoured = append(honoured, "authenticationEnabled", "authorizationEnabled")
+	if p.Metrics != "" {
 		honoured = append(honoured, "metricsExporterType")
 	}
 	c.config.Admin.Allow = slices.Clone(privateNetworks)

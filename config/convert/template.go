@@ -18,7 +18,8 @@ type Template struct {
 // ReadTemplate is Convert without the members, whose addresses the files therefore need not have.
 func ReadTemplate(files []File) (*Template, error) {
 	c := conversion{config: config.Default()}
-	if c.readAll(files); len(c.problems) > 0 {
+	c.readAll(files)
+	if len(c.problems) > 0 {
 		return nil, c.problems
 	}
 	c.spell()

@@ -23,7 +23,10 @@ func UserChange(name, password string, super, disabled *bool) protocol.UserInfo 
 		u.UserType = UserTypes[*super]
 	}
 	if disabled != nil {
-		u.UserStatus = map[bool]string{true: "disable", false: "enable"}[*disabled]
+		u.UserStatus = "enable"
+		if *disabled {
+			u.UserStatus = "disable"
+		}
 	}
 	return u
 }

@@ -130,7 +130,8 @@ func inventoryOf(ctx context.Context, leader Leader) (*Inventory, error) {
 		} else if err != nil {
 			return nil, err
 		}
-		if items = append(items, page.Items...); !page.More {
+		items = append(items, page.Items...)
+		if !page.More {
 			page.Items = items
 			return &page, nil
 		}
@@ -143,7 +144,8 @@ func conflictsOf(inventories map[string]*Inventory) (conflicts []Conflict) {
 	for _, group := range groups {
 		for _, item := range inventories[group].Items {
 			digest := item.Digest
-			if item.Digest = ""; digests[item] == nil {
+			item.Digest = ""
+			if digests[item] == nil {
 				digests[item] = map[string]string{}
 			}
 			digests[item][group] = digest

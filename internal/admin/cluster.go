@@ -59,7 +59,8 @@ func Registered(ctx context.Context, c *client.Client, cluster string) (Leaders,
 		l.All = append(l.All, RegisteredLeader(c, cluster, b.Name))
 	}
 	if err == nil && len(brokers) == 0 {
-		if err = ErrNoBrokerGroups; cluster != "" {
+		err = ErrNoBrokerGroups
+		if cluster != "" {
 			err = fmt.Errorf("no broker of cluster %q is registered", cluster)
 		}
 	}

@@ -44,7 +44,8 @@ func Preflight(ctx context.Context, leaders []Leader, check func(i int) ChangeCh
 	var first error
 	allRefuse := true
 	for i, refusal := range refusals {
-		if allRefuse = allRefuse && refusal != nil; refusal != nil && first == nil {
+		allRefuse = allRefuse && refusal != nil
+		if refusal != nil && first == nil {
 			first = fmt.Errorf("nothing was changed, because %s would refuse the change: %w", leaders[i].Name, refusal)
 		}
 	}

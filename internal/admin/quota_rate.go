@@ -101,7 +101,8 @@ func byteUnit(unit string) (float64, error) {
 	} else if prefix, ok := cutSuffixFold(unit, "bits", "bit"); ok {
 		size, perByte = prefix+"B", 8
 	} else if prefix, ok := cutSuffixFold(unit, "bps"); ok {
-		if size = prefix + "B"; unit[len(prefix)] == 'b' {
+		size = prefix + "B"
+		if unit[len(prefix)] == 'b' {
 			perByte = 8
 		}
 	}

@@ -57,7 +57,8 @@ func ApplyReset(ctx context.Context, a *client.Admin, group string, scope Scope,
 			}
 		}
 		part := rest[:count]
-		if rest = rest[count:]; failed[q.Broker] != nil {
+		rest = rest[count:]
+		if failed[q.Broker] != nil {
 			continue
 		}
 		stepCtx, cancel := Policy{Retry: true}.limit(ctx, !slices.ContainsFunc(rest, func(m Move) bool { return m.Queue.Broker != q.Broker }))
@@ -72,8 +73,12 @@ func ApplyReset(ctx context.Context, a *client.Admin, group string, scope Scope,
 		})
 		if err == nil {
 			done += count
-		} else if failures = append(failures, err); stepCtx.Err() != nil {
-			failed[q.Broker], failures = err, append(failures, fmt.Errorf("no further queue of broker group %s was tried", q.Broker))
+		} else {
+			failures = append(failures, err)
+			if stepCtx.Err() != nil {
+				failed[q.Broker] = err
+				failures = append(failures, fmt.Errorf("no further queue of broker group %s was tried", q.Broker))
+			}
 		}
 		cancel()
 	}

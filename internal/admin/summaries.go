@@ -53,7 +53,8 @@ func (l Leaders) Summaries(ctx context.Context, groups []string) (map[string]Gro
 		err := l.Each(ctx, func(ctx context.Context, leader Leader) error {
 			var part map[string]GroupSummary
 			err := leader.InvokeJSON(ctx, CodeGroupSummaries, nil, some, &part)
-			if parts[leader.Name] = part; client.IsCode(err, protocol.RequestCodeNotSupported) {
+			parts[leader.Name] = part
+			if client.IsCode(err, protocol.RequestCodeNotSupported) {
 				return nil
 			}
 			return err

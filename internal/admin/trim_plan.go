@@ -23,7 +23,8 @@ func PlanTrim(ctx context.Context, c *client.Client, scope Scope, to Target) (Tr
 	}
 	var firsts []Position
 	for _, q := range queues {
-		if firsts = append(firsts, Position{Queue: q.Queue, Offset: q.Bounds.Min}); q.Compacted {
+		firsts = append(firsts, Position{Queue: q.Queue, Offset: q.Bounds.Min})
+		if q.Compacted {
 			return nil, Definite(fmt.Errorf("topic %s is %w", scope.Topic, ErrCompacted))
 		}
 	}

@@ -21,7 +21,8 @@ func TestCatalogRules(t *testing.T) {
 		var got []string
 		for _, f := range CheckNodes([]Group{{Name: "g0", Leader: &Member{Serving: true, Catalog: c.first}},
 			{Name: "g1", Leader: &Member{Serving: true, Catalog: c.second}}}) {
-			if got = append(got, f.ID); f.Params["group"] != "g1" || f.Detail != c.second.Problem {
+			got = append(got, f.ID)
+			if f.Params["group"] != "g1" || f.Detail != c.second.Problem {
 				t.Errorf("%s: %+v", name, f)
 			}
 		}

@@ -87,7 +87,8 @@ func (t *Thresholds) CheckDisks(group string, disks []Disk, h Holder, backlogs .
 	case !short:
 	case len(backlogs) > 0:
 		for _, b := range backlogs {
-			if found = append(found, b.finding(group)); b.TooMany {
+			found = append(found, b.finding(group))
+			if b.TooMany {
 				found = append(found, b.tooManyFinding(group))
 			}
 		}

@@ -32,7 +32,8 @@ func TestTier(t *testing.T) {
 		g.Leader = &g.Members[0]
 		var got []string
 		for _, f := range NewReport(checkTier(&g)).Findings {
-			if got = append(got, strings.TrimSpace(f.ID+" "+f.Params["node"])); strings.Contains(f.Summary+f.Action, "{") {
+			got = append(got, strings.TrimSpace(f.ID+" "+f.Params["node"]))
+			if strings.Contains(f.Summary+f.Action, "{") {
 				t.Errorf("a placeholder is left: %+v", f)
 			}
 		}

@@ -120,7 +120,8 @@ func TestConsumers(t *testing.T) {
 		if got := summaries(t, limits.CheckConsumer(nil, "g", &tt.facts)); got != tt.want {
 			t.Errorf("got %q, want %q", got, tt.want)
 		}
-		if tt.facts.Name = "raftmq-bench-7"; len(limits.CheckConsumer(nil, "g", &tt.facts)) > 0 {
+		tt.facts.Name = "raftmq-bench-7"
+		if len(limits.CheckConsumer(nil, "g", &tt.facts)) > 0 {
 			t.Errorf("a benchmark's consumer group has the finding %q", tt.want)
 		}
 	}

@@ -60,7 +60,8 @@ func (c Claim) String() string {
 // Signed returns c with a proof that its sender knows the Raft secret of the named broker group. A claim that can
 // supersede nothing gets none.
 func (c Claim) Signed(name string, secret []byte) Claim {
-	if c.Proof = ""; len(secret) > 0 && c.Lineage.Supersedes(Lineage{}) {
+	c.Proof = ""
+	if len(secret) > 0 && c.Lineage.Supersedes(Lineage{}) {
 		c.Proof = mac(secret, "raftmq claim", name, string(c.Cluster), c.Group, c.Lineage.String())
 	}
 	return c

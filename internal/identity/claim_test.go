@@ -19,7 +19,8 @@ func TestAProofCoversTheWholeClaim(t *testing.T) {
 	for _, c := range []Claim{
 		{Cluster: "d", Group: "u", Lineage: signed.Lineage}, {Cluster: "c", Group: "v", Lineage: signed.Lineage}, {Cluster: "c", Group: "u", Lineage: later},
 	} {
-		if c.Proof = signed.Proof; c.IsProved("g", secret) {
+		c.Proof = signed.Proof
+		if c.IsProved("g", secret) {
 			t.Errorf("the proof holds for %s", c.Encode())
 		}
 	}
@@ -65,7 +66,8 @@ func TestTheWinnerIsTheSameBeforeAndAfterEitherGetsAClusterID(t *testing.T) {
 	}
 	for _, id := range []ClusterID{"", "1"} {
 		a, b := founded(Lineage{1}), founded(Lineage{2})
-		if a.Cluster, b.Cluster = id, id; a.Outranks(b) == b.Outranks(a) {
+		a.Cluster, b.Cluster = id, id
+		if a.Outranks(b) == b.Outranks(a) {
 			t.Errorf("two undated broker groups of cluster %q have no winner", id)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"os"
+	"go/types"
 	"slices"
 	"strings"
 	"testing"
@@ -64,15 +64,7 @@ func denseCode(fset *token.FileSet, file *ast.File) (found []string) {
 }
 
 func TestCodeIsNotDense(t *testing.T) {
-	list, err := os.ReadFile("testdata/dense.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-	exempt := strings.Split(string(list), "\n")
-	for _, s := range sources(t) {
-		if slices.Contains(exempt, s.path) || ast.IsGenerated(s.file) {
-			continue
-		}
+	for _, s := range sourcesExcept(t, "testdata/dense.txt") {
 		for _, finding := range denseCode(s.fset, s.file) {
 			t.Errorf("%s:%s", s.path, finding)
 		}
@@ -81,7 +73,7 @@ func TestCodeIsNotDense(t *testing.T) {
 
 func TestDenseCodeIsRecognized(t *testing.T) {
 	branches := func(n int) string { return strings.Repeat("if a {}; ", n) }
-	for _, c := range []struct{ name, body, want string }{
+	checkSamples(t, denseCode, []sample{
 		{"AND before OR", "_ = a && b || c", "is mixed"},
 		{"OR before AND", "_ = a || b && c", "is mixed"},
 		{"mixed inside parentheses", "_ = a && (b || c && d)", "is mixed"},
@@ -93,13 +85,90 @@ func TestDenseCodeIsRecognized(t *testing.T) {
 		{"operators and loops count", branches(26) + "_ = a && b && c; for {}; for range a {}", "complexity is 31"},
 		{"cases count", branches(28) + "switch { case a: }; select { case <-a: }", "complexity is 31"},
 		{"defaults do not count", branches(29) + "switch { default: }; select { default: }", ""},
-	} {
+	})
+}
+
+// hidesStatement reports whether n is an if that begins with a call or an assignment whose result it does not test.
+func hidesStatement(n ast.Node) bool {
+	branch, ok := n.(*ast.IfStmt)
+	if !ok {
+		return false
+	}
+	isTested := func(variable ast.Expr) bool {
+		for n := range ast.Preorder(branch.Cond) {
+			if e, ok := n.(ast.Expr); ok && types.ExprString(e) == types.ExprString(variable) {
+				return true
+			}
+		}
+		return false
+	}
+
+	switch init := branch.Init.(type) {
+	case *ast.AssignStmt:
+		return init.Tok != token.DEFINE && !slices.ContainsFunc(init.Lhs, isTested)
+	case *ast.IncDecStmt:
+		return !isTested(init.X)
+	}
+	return branch.Init != nil
+}
+
+// hidesBranch reports whether n chooses a value by indexing a map literal with a condition.
+func hidesBranch(n ast.Node) bool {
+	index, ok := n.(*ast.IndexExpr)
+	if !ok {
+		return false
+	}
+	literal, ok := index.X.(*ast.CompositeLit)
+	return ok && strings.HasPrefix(types.ExprString(literal.Type), "map[bool]")
+}
+
+// hiddenSteps describes the lines of a file that hide a statement in an if, or an if in a map.
+func hiddenSteps(fset *token.FileSet, file *ast.File) (found []string) {
+	for n := range ast.Preorder(file) {
+		switch {
+		case hidesStatement(n):
+			found = append(found, fmt.Sprintf("%d: the condition does not test this statement: give it its own line", fset.Position(n.Pos()).Line))
+		case hidesBranch(n):
+			found = append(found, fmt.Sprintf("%d: write an if instead of a map[bool]", fset.Position(n.Pos()).Line))
+		}
+	}
+	return found
+}
+
+func TestEachStepHasItsOwnLine(t *testing.T) {
+	for _, s := range sourcesExcept(t, "testdata/packed.txt") {
+		for _, finding := range hiddenSteps(s.fset, s.file) {
+			t.Errorf("%s:%s", s.path, finding)
+		}
+	}
+}
+
+func TestHiddenStepsAreRecognized(t *testing.T) {
+	checkSamples(t, hiddenSteps, []sample{
+		{"call", "if f(); a {}", "its own line"},
+		{"unrelated assignment", "if s.a = nil; s.b {}", "its own line"},
+		{"unrelated increment", "if n++; a {}", "its own line"},
+		{"after else", "if a {} else if f(); b {}", "its own line"},
+		{"declaration", "if a := f(); b {}", ""},
+		{"tested assignment", "if a, s.err = f(); s.err != nil {}", ""},
+		{"tested increment", "if n[k]++; n[k] > 3 {}", ""},
+		{"map as a branch", `_ = map[bool]string{true: "on"}[a]`, "write an if"},
+		{"map as a table", `for range map[bool]string{true: "on"} {}`, ""},
+	})
+}
+
+// sample is the body of a function, and a part of the finding about it. An empty want stands for no finding.
+type sample struct{ name, body, want string }
+
+func checkSamples(t *testing.T, check func(*token.FileSet, *ast.File) []string, samples []sample) {
+	t.Helper()
+	for _, c := range samples {
 		fset := token.NewFileSet()
 		file, err := parser.ParseFile(fset, "p.go", "package p; func f() { "+c.body+" }", 0)
 		if err != nil {
 			t.Fatalf("%s: %v", c.name, err)
 		}
-		got := strings.Join(denseCode(fset, file), "\n")
+		got := strings.Join(check(fset, file), "\n")
 		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
 		}

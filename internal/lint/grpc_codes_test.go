@@ -23,7 +23,8 @@ func TestBrokersAcceptEveryRequestOfTheProxy(t *testing.T) {
 		}
 		text, err := os.ReadFile(path)
 		for _, match := range request.FindAllStringSubmatch(string(text), -1) {
-			if requests++; !strings.Contains(accepted, match[1]+",") {
+			requests++
+			if !strings.Contains(accepted, match[1]+",") {
 				t.Errorf("%s sends %s, which is not in GRPCCodes", path, match[1])
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -76,6 +77,19 @@ func sources(t *testing.T) []source {
 	}
 	parsed = all
 	return all
+}
+
+// sourcesExcept returns the sources that are neither generated nor named in the file list.
+func sourcesExcept(t *testing.T, list string) []source {
+	t.Helper()
+	text, err := os.ReadFile(list)
+	if err != nil {
+		t.Fatal(err)
+	}
+	exempt := strings.Split(string(text), "\n")
+	return slices.DeleteFunc(slices.Clone(sources(t)), func(s source) bool {
+		return slices.Contains(exempt, s.path) || ast.IsGenerated(s.file)
+	})
 }
 
 func skipDir(base, path string) bool {

@@ -39,7 +39,8 @@ func (b *Budget) Used() int64 { return b.counted.Load() + b.reserved.Load() }
 // Add counts n bytes that are in use already, even beyond the limit. A negative n releases bytes.
 func (b *Budget) Add(n int64) {
 	for ; b != nil; b = b.parent {
-		if b.counted.Add(n); n < 0 {
+		b.counted.Add(n)
+		if n < 0 {
 			b.notify()
 		}
 	}

@@ -59,7 +59,8 @@ func CSVBody(encoding, body string) (_, _ string) {
 func CSVProperties(properties map[string]string, flag int32) string {
 	all := map[string]string{}
 	maps.Copy(all, properties)
-	if delete(all, flagProperty); flag != 0 {
+	delete(all, flagProperty)
+	if flag != 0 {
 		all[flagProperty] = strconv.Itoa(int(flag))
 	}
 	cell, _ := json.Marshal(all) // a map of strings always encodes
@@ -108,7 +109,8 @@ func CSV(in io.Reader) Reader {
 			}
 			var draft Draft
 			draft, err = parseRow(header, row)
-			if draft.Ignored, ignored = append(ignored, draft.Ignored...), nil; err == nil && !yield(draft, nil) {
+			draft.Ignored, ignored = append(ignored, draft.Ignored...), nil
+			if err == nil && !yield(draft, nil) {
 				return
 			}
 		}

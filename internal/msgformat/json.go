@@ -252,7 +252,8 @@ func CheckJSON(text []byte) error {
 		}
 		first, length := escapedUnit(text[at:]), 2
 		if utf16.IsSurrogate(first) {
-			if length = 12; utf16.DecodeRune(first, escapedUnit(text[at+6:])) == utf8.RuneError {
+			length = 12
+			if utf16.DecodeRune(first, escapedUnit(text[at+6:])) == utf8.RuneError {
 				return fmt.Errorf("has %s, which is half of a surrogate pair", text[at:at+6])
 			}
 		}

@@ -54,7 +54,8 @@ func (t Table) Put(namespace, key, value string) {
 
 // Delete removes an entry, if there is one.
 func (t Table) Delete(namespace, key string) {
-	if delete(t[namespace], key); len(t[namespace]) == 0 {
+	delete(t[namespace], key)
+	if len(t[namespace]) == 0 {
 		delete(t, namespace)
 	}
 }

@@ -28,7 +28,12 @@ func TestMachinesAreKnownByTheirCurrentAddresses(t *testing.T) {
 			return nil, &net.DNSError{IsNotFound: answer == "unknown"}
 		}}
 		var m Machines
-		go m.follow(t.Context(), n, func() []string { return map[bool][]string{true: {"name"}}[now.Load().listed] })
+		go m.follow(t.Context(), n, func() []string {
+			if now.Load().listed {
+				return []string{"name"}
+			}
+			return nil
+		})
 		const round = 11 * time.Second
 		for i, s := range []step{
 			{"10.0.0.1", true, round, "10.0.0.1"},

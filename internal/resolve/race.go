@@ -23,7 +23,8 @@ func Race[T any](ctx context.Context, targets []T, dial func(context.Context, T)
 		attempts.Go(func() {
 			defer close(ended)
 			conn, err := dial(ctx, targets[i])
-			if failures[i] = err; err != nil {
+			failures[i] = err
+			if err != nil {
 				return
 			}
 			select {
@@ -38,7 +39,8 @@ func Race[T any](ctx context.Context, targets []T, dial func(context.Context, T)
 		case <-time.After(attemptDelay):
 		}
 	}
-	if attempts.Wait(); len(winner) == 0 {
+	attempts.Wait()
+	if len(winner) == 0 {
 		return nil, failures
 	}
 	return <-winner, nil

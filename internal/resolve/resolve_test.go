@@ -140,7 +140,12 @@ func TestAMissingNameIsAwaited(t *testing.T) {
 			start, reports := time.Now(), 0
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			n := answering(func() string { return map[bool]string{true: "10.0.0.7"}[time.Since(start) >= appears] })
+			n := answering(func() string {
+				if time.Since(start) >= appears {
+					return "10.0.0.7"
+				}
+				return ""
+			})
 			n.await(ctx, "name:1", func(error) { reports++ })
 			if took := time.Since(start); took != min(appears, time.Minute) || reports != wantReports {
 				t.Errorf("a name that appears after %v: waited %v, with %d reports", appears, took, reports)

@@ -41,7 +41,8 @@ func (l *lastAnswers) record(host string, ips []net.IPAddr, err error) (answered
 	if dnsErr, ok := errors.AsType[*net.DNSError](err); err != nil && ok && !dnsErr.IsNotFound {
 		return false
 	}
-	if delete(l.byHost, host); l.byHost == nil || len(l.byHost) >= answersMax {
+	delete(l.byHost, host)
+	if l.byHost == nil || len(l.byHost) >= answersMax {
 		l.byHost = map[string][]net.IPAddr{}
 	}
 	if err == nil {

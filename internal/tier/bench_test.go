@@ -37,7 +37,8 @@ func pull(b testing.TB, v View, from offset.Queue) (next offset.Queue) {
 	must(b, v.reader.Await(b.Context(), func() error {
 		got, err := readAll(v, firstQueue, from, 32)
 		next = from + offset.Queue(len(got))
-		if v.ReadAhead(firstQueue, next, nil); len(got) > 0 {
+		v.ReadAhead(firstQueue, next, nil)
+		if len(got) > 0 {
 			return nil
 		}
 		return err
@@ -63,7 +64,8 @@ func TestReadAheadHidesTheLatencyOfTheStore(t *testing.T) {
 				at = pull(t, v, at)
 			}
 			rate := intervals * intervalBytes / time.Since(began).Seconds() / (1 << 20)
-			if t.Logf("messages of %d bytes: %.0f MiB/s", size, rate); rate < 50 {
+			t.Logf("messages of %d bytes: %.0f MiB/s", size, rate)
+			if rate < 50 {
 				t.Fail()
 			}
 		})

@@ -67,7 +67,8 @@ func (a *Attribute) Set(values map[string]string, text string) error {
 	if err != nil {
 		return err
 	}
-	if values[a.Name] = value; value == "" {
+	values[a.Name] = value
+	if value == "" {
 		for _, name := range a.carries {
 			values[name] = ""
 		}
@@ -83,7 +84,8 @@ func (a *Attribute) valueOf(text string) (value string, err error) {
 		}
 		text = a.word(on)
 	}
-	if value = text; text == a.Default {
+	value = text
+	if text == a.Default {
 		return "", nil
 	}
 	if a.parse != nil {

@@ -35,7 +35,8 @@ func SamePlacement(a, b map[string]string) bool {
 func With(attributes map[string]string, name, value string) map[string]string {
 	changed := map[string]string{}
 	maps.Copy(changed, attributes)
-	if changed[name] = value; value == "" {
+	changed[name] = value
+	if value == "" {
 		delete(changed, name)
 	}
 	return changed

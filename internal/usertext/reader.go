@@ -137,7 +137,8 @@ func (r *lineReader) convertLine() error {
 		if err != nil {
 			return err
 		}
-		if r.line.WriteRune(c); c == '\n' {
+		r.line.WriteRune(c)
+		if c == '\n' {
 			r.ended++
 			break
 		}

@@ -15,7 +15,8 @@ func TestAPulseFollowsWhatHappens(t *testing.T) {
 			for end := time.After(time.Second + time.Millisecond); ; {
 				select {
 				case <-p.C:
-					if ticks++; touches {
+					ticks++
+					if touches {
 						p.Touch()
 					}
 					p.Next()

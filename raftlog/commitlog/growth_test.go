@@ -122,7 +122,8 @@ func TestTheSmallestSegmentFitsTheDisk(t *testing.T) {
 		m := vfs.NewMem()
 		m.SetCapacity(diskMiB << 20)
 		o := Options{FS: m, Dir: "/log", SegmentBytes: 1 << 30}
-		if o.fitSmallestSegment(); o.smallestSegment() != wantMiB<<20 {
+		o.fitSmallestSegment()
+		if o.smallestSegment() != wantMiB<<20 {
 			t.Errorf("a disk of %d MiB has segments of %d bytes, want %d MiB", diskMiB, o.smallestSegment(), wantMiB)
 		}
 	}

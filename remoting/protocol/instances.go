@@ -85,7 +85,8 @@ func (g *GroupInstances) Add(more GroupInstances) {
 			g.Lags = slices.Insert(g.Lags, i, l)
 		}
 	}
-	if g.AwaitReset = union(g.AwaitReset, more.AwaitReset); len(more.SharedIDs) > len(g.SharedIDs) {
+	g.AwaitReset = union(g.AwaitReset, more.AwaitReset)
+	if len(more.SharedIDs) > len(g.SharedIDs) {
 		g.SharedIDs = more.SharedIDs // each broker group sees the same instances at other ports
 	}
 }

@@ -65,7 +65,8 @@ func TestNothingGrowsWithAge(t *testing.T) {
 		for period := 1; period <= *periods; period++ {
 			end := time.Now().Add(retention)
 			c.live(period)
-			if c.Pass(time.Until(end)); period == young {
+			c.Pass(time.Until(end))
+			if period == young {
 				early = c.measure()
 			}
 		}
@@ -190,7 +191,8 @@ func (c *cluster) consume(app *client.Client, q client.Queue, group string) {
 	end, err := app.MaxOffset(c.Ctx, q)
 	c.Must(err)
 	result, err := app.NewPullConsumer(group).Pull(c.Ctx, client.NewPullRequest(q, end-1))
-	if c.Must(err); len(result.Messages) == 0 {
+	c.Must(err)
+	if len(result.Messages) == 0 {
 		c.T.Fatalf("no message in %v: %v", q, result.Status)
 	}
 	for _, level := range []int32{1, -1} {

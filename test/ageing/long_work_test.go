@@ -162,7 +162,8 @@ func TestAVerificationContinuesAtEverySnapshot(t *testing.T) {
 			var points []state.VerifyPoint
 			run := func(v state.Verification) (state.Report, error) { return v.Run(n.Disk, o.Dir, o.RealDir) }
 			whole, err := run(state.Verification{Reached: func(p state.VerifyPoint) error { points = append(points, p); return nil }})
-			if c.Must(err); len(points) < 3 || (whole.Base > 0) != (retention < time.Hour) {
+			c.Must(err)
+			if len(points) < 3 || (whole.Base > 0) != (retention < time.Hour) {
 				c.T.Fatalf("%d points in %+v", len(points), whole)
 			}
 			for _, p := range points {

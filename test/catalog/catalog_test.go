@@ -350,7 +350,8 @@ func TestAChangeReachesManyGroups(t *testing.T) {
 		c.must(c.groups[1].at().putUser("shop", "password"))
 		for _, g := range c.groups {
 			for !g.hasUser("shop") {
-				if c.run(step); time.Since(begin) > 2*time.Second {
+				c.run(step)
+				if time.Since(begin) > 2*time.Second {
 					c.t.Fatalf("%s lacks the user after 2 s", g.name)
 				}
 			}

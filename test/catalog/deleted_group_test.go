@@ -74,7 +74,8 @@ func TestAMissedDeletionOfAConsumerGroupFinishesByItself(t *testing.T) {
 				end := begin(c)
 				leader := admin.LeaderAt(c.client, g0.at().addr)
 				for name, tt := range cases {
-					if c.must(admin.DeleteGroup(name, tt.keep)(c.ctx, leader)); tt.after != nil {
+					c.must(admin.DeleteGroup(name, tt.keep)(c.ctx, leader))
+					if tt.after != nil {
 						tt.after(c, name)
 					}
 				}
@@ -175,12 +176,14 @@ func TestAMissedDeletionSparesAConsumerThatOutlivedIt(t *testing.T) {
 				c.must(errors.Join(to.putTopic(orders, 0), to.send(orders), to.send(orders), to.subscribe(reader, orders), to.commit(reader, orders, 0, 1)))
 				c.converge()
 				c.run(2 * time.Second)
-				if g1.cutFrom(g0); outage == "down" {
+				g1.cutFrom(g0)
+				if outage == "down" {
 					g1.crash()
 				}
 				c.run(time.Second)
 				c.must(admin.DeleteGroup(reader, admin.Keep{})(c.ctx, admin.LeaderAt(c.client, g0.at().addr)))
-				if c.run(2 * time.Second); outage == "cut off" {
+				c.run(2 * time.Second)
+				if outage == "cut off" {
 					c.must(errors.Join(to.send(orders), to.commit(reader, orders, 0, 2)))
 					c.run(time.Second)
 					g1.crash()

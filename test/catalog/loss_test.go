@@ -136,7 +136,8 @@ func TestTheCatalogMovesWithTheClusterFile(t *testing.T) {
 			if !to.hasUser(name) || to.status().Cluster != id {
 				c.t.Errorf("%s serves with %v and %+v", to.name, to.state().Access().Texts, to.status())
 			}
-			if c.converge(); from.messages(name) != 1 {
+			c.converge()
+			if from.messages(name) != 1 {
 				c.t.Errorf("%d messages", from.messages(name))
 			}
 		}
@@ -161,7 +162,10 @@ func TestAnEmptyCatalogGroupServesNobodyWithoutTheUsers(t *testing.T) {
 				c.refused(g0.at().send("orders"), "waits for the cluster catalog")
 				c.refused(g1.at().send("orders"), "waits for the cluster catalog")
 				c.refused(errors.New(g0.status().Problem), "raftmq backup restore")
-			} else if c.must(g0.at().send("orders")); g1.status().Cluster != c.cached.ClusterID {
+				return
+			}
+			c.must(g0.at().send("orders"))
+			if g1.status().Cluster != c.cached.ClusterID {
 				c.t.Errorf("the cluster has another id: %+v", g1.status())
 			}
 		})
@@ -277,7 +281,8 @@ func TestAGroupOfAnotherClusterNeedsAnAdoption(t *testing.T) {
 		_, err := c.adopt("")
 		c.must(err)
 		c.start(g1)
-		if c.converge(); g0.messages("orders") != 0 || g1.messages("orders") != 1 || g1.status().Cluster != g0.status().Cluster {
+		c.converge()
+		if g0.messages("orders") != 0 || g1.messages("orders") != 1 || g1.status().Cluster != g0.status().Cluster {
 			c.t.Errorf("%d and %d messages, %+v", g0.messages("orders"), g1.messages("orders"), g1.status())
 		}
 	})

@@ -137,7 +137,8 @@ func TestARevokedUserDoesNotReturn(t *testing.T) {
 				c.must(stale.at().putUser("revoked", "password"))
 				stale.crash()
 				play(c, lose, stale, other)
-				if c.bringBack(stale, other); other.hasUser("revoked") {
+				c.bringBack(stale, other)
+				if other.hasUser("revoked") {
 					c.t.Error("the user is back")
 				}
 			})
@@ -210,7 +211,8 @@ func TestACatalogWithUsersDoesNotGiveWayToAnOlderOne(t *testing.T) {
 		c.must(g0.at().putUser("admin", "password"))
 		g0.crash()
 		g0.recover()
-		if c.bringBack(g0, g1); !g1.hasUser("admin") {
+		c.bringBack(g0, g1)
+		if !g1.hasUser("admin") {
 			c.t.Error("the users are gone")
 		}
 	})
@@ -229,7 +231,8 @@ func TestAMergeBringsBackABrokerGroupThatIsDown(t *testing.T) {
 		lose()
 		c.bringBack(g1)
 		added.wipe()
-		if c.bringBack(added); added.state().Topic(orders) == nil {
+		c.bringBack(added)
+		if added.state().Topic(orders) == nil {
 			c.t.Error("it has not got its topic back")
 		}
 	})
@@ -268,7 +271,8 @@ func TestAMergeDoesNotTakeARestoredTopicForItsSuccessor(t *testing.T) {
 		lose := c.backUpCatalog()
 		c.must(errors.Join(g0.at().deleteTopic(orders, true), g0.at().putTopic(orders, 2)))
 		lose()
-		if c.bringBack(c.groups[1]); g0.messages(orders) != 1 || g0.state().Topic(orders).SysFlag != 1 {
+		c.bringBack(c.groups[1])
+		if g0.messages(orders) != 1 || g0.state().Topic(orders).SysFlag != 1 {
 			c.t.Errorf("%d messages in %+v", g0.messages(orders), g0.state().Topic(orders))
 		}
 	})

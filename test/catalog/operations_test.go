@@ -222,7 +222,8 @@ func TestACancelledOperationDoesNotReturn(t *testing.T) {
 		g0, g1 := c.groups[0], c.groups[1]
 		cancelled := func(found bool, err error) {
 			c.t.Helper()
-			if c.must(err); !found {
+			c.must(err)
+			if !found {
 				c.t.Error("there was nothing to cancel")
 			}
 			g0.crash()

@@ -123,7 +123,8 @@ func (l *orderedLoad) produce(ctx context.Context, cl *client.Client, number int
 	l.c.Go(func() {
 		for wait := time.Duration(number) * 9 * time.Second; pass(ctx, wait); wait = []time.Duration{2 * routePoll, routePoll}[min(number, 1)] {
 			var fresh stockRoute
-			if fresh.fetch(ctx, cl); fresh.leaders != nil {
+			fresh.fetch(ctx, cl)
+			if fresh.leaders != nil {
 				mu.Lock()
 				route = fresh
 				mu.Unlock()

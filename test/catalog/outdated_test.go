@@ -72,7 +72,8 @@ func TestAMissedDeletionLosesNoLaterMessage(t *testing.T) {
 					c.must(errors.Join(g1.at().ask(protocol.CodeUpdateAndCreateTopic, h, nil), g1.at().send(topic)))
 				}
 				c.run(time.Second)
-				if g1.cutFrom(g0); returns {
+				g1.cutFrom(g0)
+				if returns {
 					g1.crash()
 				}
 				for topic := range want {
@@ -95,7 +96,8 @@ func TestAMissedDeletionLosesNoLaterMessage(t *testing.T) {
 					c.t.Error("a deleted ordered topic must stay in the routes of consumers only")
 				}
 				for topic := range want {
-					if c.must(g1.at().deleteTopic(topic, true)); g1.messages(topic) != -1 {
+					c.must(g1.at().deleteTopic(topic, true))
+					if g1.messages(topic) != -1 {
 						c.t.Errorf("topic %s outlives a second deletion", topic)
 					}
 				}

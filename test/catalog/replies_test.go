@@ -66,7 +66,8 @@ func (c *cluster) checkReply(through *member, to *requester, within time.Duratio
 	began, body := time.Now(), fmt.Sprint("through ", through.name)
 	c.must(c.reply(through, to.id, body))
 	took := time.Since(began)
-	if c.run(100 * time.Millisecond); len(to.replies) != 1 || <-to.replies != body || took > within {
+	c.run(100 * time.Millisecond)
+	if len(to.replies) != 1 || <-to.replies != body || took > within {
 		c.t.Fatalf("the reply %s to %s took %v, or did not arrive exactly once", body, to.id, took)
 	}
 }

@@ -152,7 +152,8 @@ func (h *resizeHistory) repeat(name string, command func(context.Context) error)
 		kill()
 		h.start(h.groups...)
 		h.run(10 * time.Second)
-		if h.log = append(h.log, fmt.Sprintf("%s: %v", name, err)); err == nil {
+		h.log = append(h.log, fmt.Sprintf("%s: %v", name, err))
+		if err == nil {
 			return
 		}
 	}

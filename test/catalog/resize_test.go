@@ -128,7 +128,8 @@ func TestAResizeWaitsForPoppedMessages(t *testing.T) {
 		c.must(g0.at().send(orders))
 		resp, err := g0.at().invoke(protocol.CodePopMessage, fields{"consumerGroup", reader, "topic", orders, "queueId", "0", "maxMsgNums", "1",
 			"invisibleTime", "600000", "pollTime", "0", "bornTime", fmt.Sprint(time.Now().UnixMilli()), "initMode", "0", "order", "true"}, nil)
-		if c.must(err); len(resp.Body) == 0 {
+		c.must(err)
+		if len(resp.Body) == 0 {
 			c.t.Fatal("nothing was popped")
 		}
 		r := newResizer(op)
@@ -236,7 +237,8 @@ func TestTopicsArePlacedAndExpanded(t *testing.T) {
 
 		readOnly := int32(protocol.PermRead)
 		changed, err := op.Create(c.ctx, client.TopicChange{Name: orders, Perm: &readOnly}, placement.Selection{Count: 2}, false)
-		if c.must(err); len(changed[0].Is.Attributes) > 0 {
+		c.must(err)
+		if len(changed[0].Is.Attributes) > 0 {
 			c.t.Errorf("clients see the attributes %v", changed[0].Is.Attributes)
 		}
 		c.refused(g2.at().send(orders), "forbidden")

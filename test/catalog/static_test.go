@@ -108,7 +108,8 @@ func TestAStaticTopicInTwoBrokerGroups(t *testing.T) {
 		resp, err := g1.at().invoke(protocol.CodeLockBatchMQ, nil, lock.Encode())
 		c.must(err)
 		var locked protocol.LockBatchResponse
-		if c.must(locked.Decode(resp.Body)); !slices.Equal(locked.LockOKMQSet, lock.MQSet[1:3]) {
+		c.must(locked.Decode(resp.Body))
+		if !slices.Equal(locked.LockOKMQSet, lock.MQSet[1:3]) {
 			c.t.Errorf("locked %v", locked.LockOKMQSet)
 		}
 

@@ -152,7 +152,8 @@ func (l *floatingLAN) awaitMetric(pattern string) {
 				return err
 			}
 			text, _ := io.ReadAll(resp.Body)
-			if resp.Body.Close(); regexp.MustCompile(pattern).Match(text) {
+			resp.Body.Close()
+			if regexp.MustCompile(pattern).Match(text) {
 				return nil
 			}
 		}

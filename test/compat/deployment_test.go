@@ -52,7 +52,8 @@ func TestSkipsOfADeploymentAreCounted(t *testing.T) {
 		case "missed": // a skipped message still arrives if its queue changes hands before the commit
 			missed, _ := strconv.Atoi(number)
 			n := counted()
-			if t.Logf("%d messages were missed, and %d counted", missed, n); missed == 0 || n < missed {
+			t.Logf("%d messages were missed, and %d counted", missed, n)
+			if missed == 0 || n < missed {
 				t.Fail()
 			}
 		case "replay":

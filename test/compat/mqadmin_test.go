@@ -139,7 +139,8 @@ func compareOutputs(t *testing.T, c *ownCluster, stock *stockAdmin, line string)
 		if !same() {
 			ours = as("of-raftmq", runOurs)
 		}
-		if stock.keep(words, ours, theirs); !same() {
+		stock.keep(words, ours, theirs)
+		if !same() {
 			return fmt.Errorf("%s differs\n%s\n--- ours\n%s", stock.version, theirs, ours)
 		}
 		return nil
@@ -255,7 +256,8 @@ func (a *stockAdmin) run(words []string) (text string) {
 		a.t.Fatal(err)
 	}
 	if !a.out.Scan() {
-		if a.in = nil; a.why.Len() > 0 || a.out.Err() != nil {
+		a.in = nil
+		if a.why.Len() > 0 || a.out.Err() != nil {
 			a.t.Fatalf("mqadmin %s ended at %v: %v %s", a.version, words, a.out.Err(), a.why.Bytes())
 		}
 		return notKnown

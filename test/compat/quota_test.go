@@ -72,7 +72,8 @@ func TestQuotasWhileTheLeaderDies(t *testing.T) {
 				body := rand.Text()
 				_, err := p.SendSync(t.Context(), primitive.NewMessage(busy, []byte(body)))
 				mu.Lock()
-				if results[body] = err; err == nil {
+				results[body] = err
+				if err == nil {
 					acknowledged++
 				}
 				mu.Unlock()
@@ -96,7 +97,8 @@ func TestQuotasWhileTheLeaderDies(t *testing.T) {
 		clear(copies)
 		missing := last.QueueOffset + 1
 		for _, d := range got.byOffset() {
-			if copies[d.body]++; d.queueOffset <= last.QueueOffset {
+			copies[d.body]++
+			if d.queueOffset <= last.QueueOffset {
 				missing--
 			}
 		}

@@ -137,7 +137,8 @@ func (c *ownCluster) sendTagged(t *testing.T, topic string) (tagged []string, mi
 			}
 		})
 	}
-	if sending.Wait(); t.Failed() {
+	sending.Wait()
+	if t.Failed() {
 		t.FailNow()
 	}
 	for n, body := range all {

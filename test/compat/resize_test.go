@@ -58,7 +58,8 @@ func (l *orderLedger) note(client, line string) {
 	case n <= last:
 		l.duplicates++
 	default:
-		if l.consumed[client][key] = n; n > last+1 {
+		l.consumed[client][key] = n
+		if n > last+1 {
 			l.reordered++
 		}
 		if client == "go" {

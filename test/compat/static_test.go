@@ -249,7 +249,8 @@ func TestStockClientsOnAStaticTopic(t *testing.T) {
 			}
 			return nil
 		})
-		if t.Logf("mqadmin %s\n%s", line, out); !strings.Contains(out, want) || strings.Contains(out, "Exception") != strings.HasPrefix(line, "remapping") {
+		t.Logf("mqadmin %s\n%s", line, out)
+		if !strings.Contains(out, want) || strings.Contains(out, "Exception") != strings.HasPrefix(line, "remapping") {
 			t.Fatalf("want %q", want)
 		}
 	}

@@ -37,7 +37,8 @@ func failDelivery(t *testing.T, admin, topic, key string) (id string) {
 			return err
 		}
 		var found []struct{ ID string }
-		if read(t, admin, "/v1/groups/RaftNode00/topics/"+topic+"/messages?key="+key, &found); len(found) == 0 {
+		read(t, admin, "/v1/groups/RaftNode00/topics/"+topic+"/messages?key="+key, &found)
+		if len(found) == 0 {
 			return fmt.Errorf("%s is not in topic %s", key, topic)
 		}
 		id = found[0].ID

@@ -19,7 +19,8 @@ func (p *page) submitUntil(verb, done string) {
 		p.rests() // the previous error is gone
 		p.holds(done + " || " + notYet + `.test(document.querySelector("dialog .notice.critical")?.innerText)`)
 		var ok bool
-		if p.do(evaluate(done, &ok)); !ok {
+		p.do(evaluate(done, &ok))
+		if !ok {
 			return fmt.Errorf("%s is false:\n%s", done, p.text())
 		}
 		return nil

@@ -97,7 +97,8 @@ func (g *group) nodes(t *testing.T) (leader harness.Node, followers []harness.No
 		if len(leaders) != 1 || len(followers) != len(nodes)-1 {
 			return fmt.Errorf("not all nodes follow a leader: %+v", nodes)
 		}
-		if leader = leaders[0]; committed == 0 {
+		leader = leaders[0]
+		if committed == 0 {
 			committed = leader.Commit
 		}
 		if slices.ContainsFunc(nodes, func(n harness.Node) bool { return n.Applied < committed }) {

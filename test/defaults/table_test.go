@@ -106,7 +106,8 @@ func reset(r *row) {
 
 // sendJobs sends 24 s of work for one instance. Push consumers have 20 listeners, and the others one.
 func sendJobs(r *row) {
-	if r.takes = 100 * time.Millisecond; r.do == "push" || r.do == "orderly" {
+	r.takes = 100 * time.Millisecond
+	if r.do == "push" || r.do == "orderly" {
 		r.takes *= 20
 	}
 	for range 10 {

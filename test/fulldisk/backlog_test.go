@@ -131,7 +131,8 @@ func TestAnUpgradeRefusesNoSend(t *testing.T) {
 		c.sendSlowly(g, diskBytes*3/4)
 		upgrade()
 		c.sendPause = 50 * time.Millisecond
-		if c.fill(0); len(c.acked[g])*bodyBytes < diskBytes*85/100 {
+		c.fill(0)
+		if len(c.acked[g])*bodyBytes < diskBytes*85/100 {
 			c.T.Errorf("the backlog takes %d of %d bytes", len(c.acked[g])*bodyBytes, diskBytes)
 		}
 		c.read(g, true)
@@ -156,7 +157,8 @@ func TestALeaderThatHandedOverForABacklogStaysShortOfSpace(t *testing.T) {
 		if !isShort() {
 			c.T.Errorf("the member may lead again, with %d bytes free", c.Nodes[0].FreeBytes())
 		}
-		if c.read(g, true); isShort() {
+		c.read(g, true)
+		if isShort() {
 			c.T.Error("the member may not lead, although the backlog is gone")
 		}
 	})
@@ -170,7 +172,8 @@ func TestADiskIsLowBeforeSendsAreRefused(t *testing.T) {
 		g, warned := c.Groups[0], 0
 		for c.send(g, reminderLevel) == nil {
 			u, _ := broker.NewSampler(g.Leader().Broker()).Usage()
-			if c.Pass(100 * time.Millisecond); u.DiskFree-u.DiskSetAside < health.DiskLowFactor*u.DiskReserve {
+			c.Pass(100 * time.Millisecond)
+			if u.DiskFree-u.DiskSetAside < health.DiskLowFactor*u.DiskReserve {
 				warned += bodyBytes
 			}
 		}

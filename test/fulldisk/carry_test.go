@@ -209,7 +209,8 @@ func TestCarriedMessagesAreNotRewrittenForEver(t *testing.T) {
 	simulate(t, simcluster.Options{Layout: oneMember.Layout, Tier: true}, func(c *cluster) {
 		hasTier := false
 		c.configure(func(o *broker.Options) {
-			if o.Tier.LocalRetention = time.Hour; !hasTier {
+			o.Tier.LocalRetention = time.Hour
+			if !hasTier {
 				o.Tier = broker.TierOptions{}
 			}
 		})

@@ -181,7 +181,8 @@ func (c *cluster) read(g *simcluster.Group, commit bool) {
 			}
 			return err
 		})
-		if next = result.Next; commit {
+		next = result.Next
+		if commit {
 			c.Retry(func() error { return c.Client.CommitOffset(c.Ctx, consumers, queueOf(g), next) })
 		}
 	}

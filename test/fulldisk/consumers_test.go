@@ -23,7 +23,8 @@ const batchSize = 200
 func (c *cluster) sendBatch(topic string, key func() string) error {
 	batch := make([]*client.Message, batchSize)
 	for i := range batch {
-		if batch[i] = (&client.Message{Topic: topic, Body: []byte("x")}); key != nil {
+		batch[i] = (&client.Message{Topic: topic, Body: []byte("x")})
+		if key != nil {
 			batch[i].Keys = []string{key()}
 		}
 	}
@@ -103,7 +104,8 @@ func TestDeadLettersAreStoredResentAndPurgedOnAFullDisk(t *testing.T) {
 		c.Configure = configure
 		c.Reload()
 		c.Must(toRetryTopic(letter.ProducerGroup, 0))
-		if group = "bystander"; toRetryTopic("CLIENT_INNER_PRODUCER", 17) == nil {
+		group = "bystander"
+		if toRetryTopic("CLIENT_INNER_PRODUCER", 17) == nil {
 			c.T.Error("the dead letter of a consumer group that holds no log has used the reserve")
 		}
 		group = consumers

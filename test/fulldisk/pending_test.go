@@ -66,7 +66,8 @@ func (w *waiting) finish() {
 	w.Must(err)
 	for _, m := range all {
 		due, ok := w.due[string(m.Body)]
-		if delete(w.due, string(m.Body)); !ok || m.StoreTimestamp < due.UnixMilli() {
+		delete(w.due, string(m.Body))
+		if !ok || m.StoreTimestamp < due.UnixMilli() {
 			w.T.Errorf("%.20q is delivered again, after a rollback, or before %v", m.Body, due)
 		}
 	}
@@ -185,7 +186,8 @@ func TestACarriedTransactionIsListed(t *testing.T) {
 			t.Errorf("half message %d is listed", m.QueueOffset)
 		}
 		pending, err := w.g.Leader().Broker().Inspector().Waiting(10)
-		if c.Must(err); len(pending.First) != 2 {
+		c.Must(err)
+		if len(pending.First) != 2 {
 			t.Errorf("pending are %+v", pending)
 		}
 	})

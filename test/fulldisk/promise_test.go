@@ -225,7 +225,8 @@ func (p *promise) insist(g *simcluster.Group, request func() error) {
 			s := g.Leader().Broker().Status().Raft
 			p.T.Fatalf("%s, with the log from %d to %d and %d bytes free: %v", g.Name, s.FirstPosition, s.NextPosition, g.Leader().Node.FreeBytes(), err)
 		}
-		if p.Pass(retryPause); isDiskFull(err) {
+		p.Pass(retryPause)
+		if isDiskFull(err) {
 			full += retryPause
 			p.longestPause = max(p.longestPause, full)
 		}
@@ -295,7 +296,8 @@ func (p *promise) maybeCrash() {
 	}
 	n := p.Groups[p.rng.IntN(len(p.Groups))].Leader().Node
 	p.T.Logf("%s crashes", n.Name)
-	if n.Crash(); len(p.Nodes) == 1 {
+	n.Crash()
+	if len(p.Nodes) == 1 {
 		n.Boot()
 	} else {
 		p.down = n

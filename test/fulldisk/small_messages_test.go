@@ -26,7 +26,8 @@ func TestSendsPassALongRunOfSmallUnreadMessages(t *testing.T) {
 						c.fill(0)
 						p.commit(u.g)
 					}
-					if p.traffic(diskBytes * 3 / 2); !fillsUp && p.longestPause > 0 {
+					p.traffic(diskBytes * 3 / 2)
+					if !fillsUp && p.longestPause > 0 {
 						c.T.Errorf("sends were refused for %v", p.longestPause)
 					}
 					u.check(quiet, 0)

@@ -160,7 +160,8 @@ func (in *instance) process(job string) bool {
 	takes, succeeds := t.Work(job)
 	succeeds = pause(in.ctx, takes) && succeeds
 	t.change(func() {
-		if t.idle++; succeeds {
+		t.idle++
+		if succeeds {
 			t.report.Finished[in.number]++
 		}
 	})

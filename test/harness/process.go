@@ -103,7 +103,8 @@ func StartServer(t *testing.T, environ ...string) Server {
 	cmd.Env, cmd.Stderr = append(cmd.Env, environ...), t.Output()
 	at := func(i int) string { return "127.0.0.1:" + port(i) }
 	s := Server{Process: Start(t, cmd), Data: data, Namesrv: at(0), Client: at(4), Admin: at(6), GRPC: at(7)}
-	if s.AwaitOutput("\n"); !strings.HasPrefix(s.Output(), "raftmq is ready.\n") {
+	s.AwaitOutput("\n")
+	if !strings.HasPrefix(s.Output(), "raftmq is ready.\n") {
 		t.Fatalf("the server says %q", s.Output())
 	}
 	return s

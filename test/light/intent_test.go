@@ -52,7 +52,11 @@ func TestOnlyAPermissionMakesASendACopy(t *testing.T) {
 				c.Must(tt.sendMarked(tt.producerGroup, "a", level, message.PropertyMultiDispatch, queue, message.PropertyDelay, level))
 			}
 			c.Pass(2 * time.Second)
-			operator.wantQueue(queue, 0, map[bool]string{true: "0 1"}[tt.listed])
+			want := ""
+			if tt.listed {
+				want = "0 1"
+			}
+			operator.wantQueue(queue, 0, want)
 		}
 		c.refused(tenant.sendMarked(topicattr.MigrationProducer, "a-jobs", "m", message.PropertyPriority, "3"), protocol.NoPermission, "a migration")
 		c.Must(operator.sendMarked(topicattr.MigrationProducer, "b", "copy", message.PropertyMultiDispatch, "%LMQ%a0,%LMQ%b"))

@@ -106,7 +106,8 @@ func TestLiteSubscriptionsAreWrittenOnChangeAndEndInSilence(t *testing.T) {
 		x.sync(protocol.LiteCompleteAdd, "c")
 		x.gets("c0")
 		c.Must(c.at().ask(protocol.CodeDeleteSubscriptionGroup, fields{"groupName", liteGroup}, nil))
-		if x.sync(protocol.LiteCompleteRemove, ""); c.liteSubscriptions() != 0 {
+		x.sync(protocol.LiteCompleteRemove, "")
+		if c.liteSubscriptions() != 0 {
 			t.Error("the subscriptions have not ended with their client")
 		}
 	})
@@ -207,7 +208,8 @@ func TestLiteOffsetOptionsAndResets(t *testing.T) {
 		c.oneGets("b0", waiting)
 		reset(liteParent, between)
 		x.gets("a3 a4 b0")
-		if reset(liteParent, -1); c.liteLag() != 0 {
+		reset(liteParent, -1)
+		if c.liteLag() != 0 {
 			t.Errorf("lag %d after a reset to the end", c.liteLag())
 		}
 	})

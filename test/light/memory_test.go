@@ -36,10 +36,12 @@ func TestLargeMessagesAreReadOnlyWithinTheBudget(t *testing.T) {
 			p.refused(p.at().ask(code, request, nil), protocol.SystemBusy, "no memory")
 			time.AfterFunc(500*time.Millisecond, func() { replies.Unreserve(size) })
 			resp, err := p.at().invoke(code, request, nil)
-			if p.Must(err); len(resp.Body) < size {
+			p.Must(err)
+			if len(resp.Body) < size {
 				p.T.Errorf("request %d that waits got %d bytes, want the message", code, len(resp.Body))
 			}
-			if p.Pass(time.Second); replies.Used() != 0 {
+			p.Pass(time.Second)
+			if replies.Used() != 0 {
 				p.T.Errorf("request %d has left %d bytes reserved", code, replies.Used())
 			}
 		}
@@ -69,7 +71,8 @@ func TestAWaitingLitePopReservesNoMemory(t *testing.T) {
 			c.Pass(time.Millisecond)
 		}
 		result := x.poll()
-		if c.Pass(time.Second); replies.Used() != 0 {
+		c.Pass(time.Second)
+		if replies.Used() != 0 {
 			t.Errorf("a waiting pop has %d bytes reserved", replies.Used())
 		}
 		c.wantBatch(<-result, "")

@@ -50,7 +50,8 @@ func TestResizeSeesUnacknowledgedMessages(t *testing.T) {
 			resp, err := p.at().invoke(placement.CodeStatus, fields{"topic", liteParent}, []byte(`{"ends":[1]}`))
 			p.Must(err)
 			var status placement.Status
-			if p.Must(json.Unmarshal(resp.Body, &status)); status.Topic.Lag[liteGroup] != want {
+			p.Must(json.Unmarshal(resp.Body, &status))
+			if status.Topic.Lag[liteGroup] != want {
 				p.T.Errorf("lag %v, want %d", status.Topic.Lag, want)
 			}
 		}

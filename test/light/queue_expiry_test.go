@@ -34,7 +34,8 @@ func TestIdleLightQueuesExpireUnlessAReaderHasUnreadMessages(t *testing.T) {
 		to.wantPopped("%LMQ%polled", deviceGroup, pastExpiry-45*time.Second, "")
 		to.wantQueues("%LMQ%leased %LMQ%nobody %LMQ%polled %LMQ%unread")
 		to.dispatchAll("%LMQ%read", "m2")
-		if wait(); bodiesOf(waited.messages) != "m2" {
+		wait()
+		if bodiesOf(waited.messages) != "m2" {
 			t.Errorf("the long poll got %+v", waited)
 		}
 

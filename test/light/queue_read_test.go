@@ -30,7 +30,8 @@ func TestPullsOfLightQueues(t *testing.T) {
 		}
 		began := time.Now()
 		p, err := to.pullQueue(queueA, 0, 12*time.Second)
-		if want(p, err, protocol.PullNotFound, 0, ""); time.Since(began) < 12*time.Second {
+		want(p, err, protocol.PullNotFound, 0, "")
+		if time.Since(began) < 12*time.Second {
 			t.Errorf("the long poll ended after %v", time.Since(began))
 		}
 
@@ -169,7 +170,8 @@ func TestLocksOfLightQueues(t *testing.T) {
 			resp, err := c.at().invoke(protocol.CodeLockBatchMQ, nil, request(client))
 			c.Must(err)
 			var got protocol.LockBatchResponse
-			if c.Must(got.Decode(resp.Body)); !slices.Equal(got.LockOKMQSet, want) {
+			c.Must(got.Decode(resp.Body))
+			if !slices.Equal(got.LockOKMQSet, want) {
 				t.Fatalf("%s has locked %v, want %v", client, got.LockOKMQSet, want)
 			}
 		}

@@ -72,7 +72,8 @@ func (to target) wantQueue(queue string, from int64, want string, more ...any) {
 	for {
 		p, err := to.pullQueue(queue, from, 0, more...)
 		to.c.Must(err)
-		if all = append(all, p.messages...); p.next == from {
+		all = append(all, p.messages...)
+		if p.next == from {
 			break
 		}
 		from = p.next

@@ -80,7 +80,8 @@ func TestNoTenantCanUseUpTheShareOfAnother(t *testing.T) {
 					}
 					c.Pass(25 * time.Second)
 				}
-				if check("a", "b"); tt.freed {
+				check("a", "b")
+				if tt.freed {
 					check("b", "a")
 				}
 			})

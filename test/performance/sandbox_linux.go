@@ -58,7 +58,8 @@ func measure(o *options) error {
 		Setsid:      true,
 		Pdeathsig:   syscall.SIGKILL,
 	}
-	if err = cmd.Run(); errors.Is(ctx.Err(), context.DeadlineExceeded) {
+	err = cmd.Run()
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		log.Print("the time limit is reached")
 		return nil
 	}

@@ -60,7 +60,8 @@ func (s *site) run(input, format string, args ...any) (out string) {
 		cmd := exec.CommandContext(s.t.Context(), *standbyProgram, append(strings.Fields(fmt.Sprintf(format, args...)), "-c", s.file)...)
 		cmd.Stdin, cmd.Env = strings.NewReader(input), []string{"ROCKETMQ_ACCESS_KEY=root", "ROCKETMQ_SECRET_KEY=" + password}
 		text, err := cmd.CombinedOutput()
-		if out = string(text); err != nil {
+		out = string(text)
+		if err != nil {
 			s.t.Logf("%v: %v: %s", cmd.Args[1:3], err, out[max(len(out)-300, 0):])
 		}
 		return err
@@ -183,7 +184,8 @@ func promoteUnderLoad(t *testing.T, tier string, mebibytes int) {
 			}
 			continue
 		}
-		if lost++; at.After(serving) {
+		lost++
+		if at.After(serving) {
 			t.Errorf("the promoted cluster has lost %s", body)
 		} else if at.Before(oldestLost) {
 			oldestLost = at

@@ -110,7 +110,8 @@ func (a *apps) create() {
 		}
 		for _, s := range slices.Concat(steady, late) {
 			g := protocol.DefaultSubscriptionGroupConfig(s.Group)
-			if g.ConsumeMessageOrderly = s.Ordered; s.Group == workers.Group {
+			g.ConsumeMessageOrderly = s.Ordered
+			if s.Group == workers.Group {
 				g.RetryMaxTimes = 1
 			}
 			err = errors.Join(err, admin.CreateGroup(ctx, "Sim", g))
@@ -370,7 +371,8 @@ func (a *apps) sendUntilRefused() {
 		case elapsed > 2*delay && firstRefusal == 0: // a slow disk takes so few messages per minute that their delivery frees as much as they take
 			size = 1 << 20
 		}
-		if refused++; a.producer.Send(once, grpcapp.Message{ID: fmt.Sprint("fill-", n), Topic: laterTopic, Size: size, Delay: delay}) == nil {
+		refused++
+		if a.producer.Send(once, grpcapp.Message{ID: fmt.Sprint("fill-", n), Topic: laterTopic, Size: size, Delay: delay}) == nil {
 			refused = 0
 		} else if firstRefusal == 0 {
 			firstRefusal = a.c.History.Since()

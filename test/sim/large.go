@@ -141,7 +141,8 @@ func consumeLarge(ctx context.Context, c *Cluster, name string, rate int64, queu
 		all.Go(func() {
 			for at := int64(0); ctx.Err() == nil; {
 				next, err := pullLarge(ctx, c, routes, conn, q, at)
-				if at = next; err != nil && ctx.Err() == nil {
+				at = next
+				if err != nil && ctx.Err() == nil {
 					wait, cancel := context.WithTimeout(ctx, pullAgain)
 					<-wait.Done()
 					cancel()

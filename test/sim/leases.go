@@ -111,7 +111,8 @@ func settleLease(c *Cluster, cl *client.Client, one *history.Lease, receipt stri
 	q := &protocol.AckMessageHeader{ConsumerGroup: one.Group, Topic: history.Leased, QueueID: one.Queue, Receipt: receipt, Offset: one.Offset}
 	_, err := cl.Invoke(context.Background(), c.members[r.IntN(c.opts.members)].Addr(), protocol.CodeAckMessage, q, nil)
 	h.Change(func() {
-		if h.End(&one.Settled); err == nil {
+		h.End(&one.Settled)
+		if err == nil {
 			one.Outcome = history.OK
 		}
 	})

@@ -24,7 +24,8 @@ func plan(target string, names []string) ([]phase, error) {
 		if err != nil {
 			return nil, err
 		}
-		if phases = c.checks(); target == "stress" {
+		phases = c.checks()
+		if target == "stress" {
 			phases = c.stress()
 		}
 	case "campaign":

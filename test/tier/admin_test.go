@@ -30,7 +30,8 @@ func (g *group) sizes() map[string]int64 {
 	g.t.Helper()
 	for {
 		sizes, complete, err := g.tierAdmin().BytesByTopic(g.ctx)
-		if g.must(err); complete {
+		g.must(err)
+		if complete {
 			return sizes
 		}
 	}
@@ -58,7 +59,8 @@ func TestVerifyChecksEachIntervalOnceAcrossStepsAndLeaders(t *testing.T) {
 		archive := g.state().Archive()
 		g.store.SetFaults(func(memstore.Request) memstore.Fault { return memstore.Fault{Delay: time.Second} })
 		first, err := g.tierAdmin().Verify(g.ctx, broker.TierCheck{})
-		if g.must(err); first.Intervals != 1 || first.Bytes+first.RemainingBytes != archive.Bytes {
+		g.must(err)
+		if first.Intervals != 1 || first.Bytes+first.RemainingBytes != archive.Bytes {
 			t.Fatalf("the first step through %d bytes: %+v", archive.Bytes, first)
 		}
 		g.store.SetFaults(nil)
@@ -116,7 +118,8 @@ func TestDamageShowsUntilRepairedOrSkippedAndTheLossIsForetold(t *testing.T) {
 		g.verify(broker.TierCheck{Quick: true})
 		wantDamaged("after a deletion", name)
 		loss, err := g.tierAdmin().Loss(g.ctx, name)
-		if g.must(err); loss.Messages != 2 || loss.InLog || !slices.Equal(loss.Ranges, []broker.TierLostRange{{Topic: orders.Topic, First: 2, Last: 3}}) {
+		g.must(err)
+		if loss.Messages != 2 || loss.InLog || !slices.Equal(loss.Ranges, []broker.TierLostRange{{Topic: orders.Topic, First: 2, Last: 3}}) {
 			t.Fatalf("%+v", loss)
 		}
 		g.must(g.tierAdmin().Skip(g.ctx, name))

@@ -146,14 +146,16 @@ func TestRestoreAfterFaultsAndLeaderChanges(t *testing.T) {
 				g.awaitBackupOf(g.state().Archive().Boundary)
 				random := rand.New(rand.NewPCG(2, 2)) // used under the store's lock
 				faults := func(r memstore.Request) (f memstore.Fault) {
-					if f.Delay = time.Duration(random.IntN(300)) * time.Millisecond; r.Method != "Get" && random.IntN(5) == 0 {
+					f.Delay = time.Duration(random.IntN(300)) * time.Millisecond
+					if r.Method != "Get" && random.IntN(5) == 0 {
 						f.Err, f.LoseResponse = errOutage, random.IntN(2) == 0
 					}
 					return f
 				}
 				var reached offset.Index
 				for step := range 12 {
-					if g.store.SetFaults(faults); step == 4 || step == 5 {
+					g.store.SetFaults(faults)
+					if step == 4 || step == 5 {
 						g.outage()
 					}
 					for range 3 {

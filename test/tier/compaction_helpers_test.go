@@ -28,7 +28,8 @@ func briefRetention(o *broker.Options) { o.Retention = 8 * time.Second }
 func simulateCompaction(t *testing.T, members int, tiered bool, configure func(*broker.Options), test func(g *group)) {
 	simulate(t, members, func(g *group) {
 		g.configure = func(o *broker.Options) {
-			if configure(o); !tiered {
+			configure(o)
+			if !tiered {
 				withoutTier(o)
 			}
 		}

@@ -120,7 +120,8 @@ func TestManyCompactedKeys(t *testing.T) {
 			r := client.NewPullRequest(q, at)
 			r.Max = 1024
 			result, err := g.client.NewPullConsumer("reader").Pull(g.ctx, r)
-			if g.must(err); result.Next <= at {
+			g.must(err)
+			if result.Next <= at {
 				t.Fatalf("the queue ends after %d keys", read)
 			}
 			for _, m := range result.Messages {

@@ -96,7 +96,8 @@ func TestCompactedQueueServesEveryKindOfRead(t *testing.T) {
 		g.wantValues("the newest four", newest, want[1:])
 		for key, unique := range map[string]bool{"c": false, want[1].SendResult.UniqueID: true} {
 			found, err := admin.FindMessages(g.ctx, q.Topic, key, unique)
-			if g.must(err); len(found) != 1 || found[0].QueueOffset != 5 {
+			g.must(err)
+			if len(found) != 1 || found[0].QueueOffset != 5 {
 				g.t.Fatalf("by the key %s: %+v", key, found)
 			}
 			if unique { // as a consumer got it before it moved
@@ -161,7 +162,8 @@ func TestApplyRefusesToRemoveWhatCompactionNeeds(t *testing.T) {
 		retain := func(want int32) {
 			t.Helper()
 			boundary, err := g.leader().broker.Boundary(g.ctx)
-			if g.must(err); g.resultOf(state.AppendRetain(nil, boundary), 1) != want {
+			g.must(err)
+			if g.resultOf(state.AppendRetain(nil, boundary), 1) != want {
 				t.Fatalf("the result of retain is not %d", want)
 			}
 		}
@@ -177,7 +179,8 @@ func TestApplyRefusesToRemoveWhatCompactionNeeds(t *testing.T) {
 		if g.proposeCopy(&c) != state.Stale {
 			t.Fatal("a message beyond the end of the queue has survived")
 		}
-		if c.Ordinal = 0; g.proposeCopy(&c) != state.OK || g.proposeCopy(&c) != state.Stale {
+		c.Ordinal = 0
+		if g.proposeCopy(&c) != state.OK || g.proposeCopy(&c) != state.Stale {
 			t.Fatal("the copy must have an effect once")
 		}
 		retain(state.Stale) // now because of the copy
@@ -202,7 +205,8 @@ func TestTombstoneDeletesItsKeyAndGoesADayAfterRetention(t *testing.T) {
 		s, k := g.state(), keyOf(g.state(), stateQueue)
 		for survivor := range s.Survivors().All(k) { // let a day pass for both
 			c, err := s.ReadSurvivor(k, survivor)
-			if g.must(err); (c.AgesSince != 0) != (survivor.Ordinal == 2) {
+			g.must(err)
+			if (c.AgesSince != 0) != (survivor.Ordinal == 2) {
 				t.Fatalf("message %d ages since %d", survivor.Ordinal, c.AgesSince)
 			}
 			c.Horizon, c.AgesSince = -1, c.AgesSince-(24*time.Hour).Milliseconds()
@@ -402,7 +406,8 @@ func TestCompactedTopicRefusals(t *testing.T) {
 		withKey := client.Message{Topic: stateQueue.Topic, Body: []byte("x"), Keys: []string{"k"}}
 		_, batchErr := g.producer.SendBatch(g.ctx, []*client.Message{&withKey, &keyless})
 		for _, err := range []error{g.trySend(stateQueue, keyless), batchErr} {
-			if g.refused(err, "key is missing"); !client.IsCode(err, protocol.MessageIllegal) {
+			g.refused(err, "key is missing")
+			if !client.IsCode(err, protocol.MessageIllegal) {
 				t.Errorf("not code 13: %v", err)
 			}
 		}

@@ -115,7 +115,8 @@ func TestOnlyTheOldMessagesOfATopicExpire(t *testing.T) {
 			}
 		}
 		stats, err := admin.TopicStats(g.ctx, "brief")
-		if g.must(err); stats[1].Bounds != (offset.Range{Min: 4, Max: 7}) || stats[1].Retention != time.Minute {
+		g.must(err)
+		if stats[1].Bounds != (offset.Range{Min: 4, Max: 7}) || stats[1].Retention != time.Minute {
 			g.t.Errorf("statistics: %+v", stats)
 		}
 		if readers := g.leader().broker.Inspector().Topic("brief").Readers; !slices.ContainsFunc(readers,
@@ -128,7 +129,8 @@ func TestOnlyTheOldMessagesOfATopicExpire(t *testing.T) {
 			}), "no event says that the consumer group lost three messages")
 		})
 		moved, err := admin.MoveGroup(g.ctx, "slow", "brief", began, true)
-		if g.must(err); moved[brief] != 4 {
+		g.must(err)
+		if moved[brief] != 4 {
 			g.t.Errorf("by time: %v", moved)
 		}
 		if popped := g.pop("popper", "brief", 32); len(popped) != 3 || popped[0].QueueOffset != 4 {

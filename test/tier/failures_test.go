@@ -49,7 +49,10 @@ func TestLeaderHandsOverToTheMemberThatCanUseTheStore(t *testing.T) {
 		"wrong key": func(context.Context, bool) error { return objectstore.ErrMisconfigured },
 		"no route":  func(ctx context.Context, _ bool) error { <-ctx.Done(); return ctx.Err() },
 		"read-only key": func(_ context.Context, writes bool) error {
-			return map[bool]error{true: objectstore.ErrMisconfigured}[writes]
+			if writes {
+				return objectstore.ErrMisconfigured
+			}
+			return nil
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -188,7 +191,8 @@ func TestChangesWithoutMessagesAreBackedUpWithinAnInterval(t *testing.T) {
 		g.crash()
 		next, stop := g.successor(1)
 		defer stop()
-		if next.startRestored(restore.Options{}); next.state().Topic("invoices") == nil {
+		next.startRestored(restore.Options{})
+		if next.state().Topic("invoices") == nil {
 			t.Error("the topic is lost")
 		}
 	})

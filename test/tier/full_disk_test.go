@@ -105,7 +105,8 @@ func TestPendingMessagesLeaveADiskThatABurstHasFilled(t *testing.T) {
 			t.Run(fmt.Sprintf("%s, restart=%v", name, restart), func(t *testing.T) {
 				simulateSmallDisk(t, false, func(g *group) {
 					stored := g.sendUntilRefused(next)
-					if g.run(2 * time.Second); restart {
+					g.run(2 * time.Second)
+					if restart {
 						g.crash()
 						g.members[0].boot()
 						stored += g.sendUntilRefused(next)

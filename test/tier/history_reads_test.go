@@ -26,7 +26,8 @@ func (h *history) request(m *member, code int32, header protocol.Header, ok ...i
 	h.run(0) // members finish the entries that they are applying
 	h.update()
 	if err != nil {
-		if h.note("%s, request %d %+v: %v", m.name, code, header, err); h.healthy {
+		h.note("%s, request %d %+v: %v", m.name, code, header, err)
+		if h.healthy {
 			h.t.Fatalf("without any fault: %v", err)
 		}
 		return nil
@@ -120,7 +121,8 @@ func (h *history) checkQueries(leader *member, t *historyTopic, m modelMessage) 
 			answered = false
 		case resp.Code == protocol.QueryNotFound || resp.Remark == protocol.RemarkNoMessageAt(int64(m.PhysicalOffset)):
 		case resp.Code != protocol.Success || resp.Remark != "": // the remark says that a search is incomplete
-			if answered = false; h.healthy {
+			answered = false
+			if h.healthy {
 				h.t.Fatalf("without any fault: %d %s", resp.Code, resp.Remark)
 			}
 		case field != "":

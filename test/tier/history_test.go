@@ -113,7 +113,8 @@ func playHistory(t *testing.T, seed uint64, tiered bool) {
 		copying.Go(func() { h.follow(done) })
 		defer func() {
 			close(done)
-			if copying.Wait(); g.t.Failed() {
+			copying.Wait()
+			if g.t.Failed() {
 				g.t.Log(strings.Join(h.log, "\n"))
 			}
 		}()
@@ -424,7 +425,8 @@ func (h *history) sendPending(t *historyTopic, id int32) {
 	topicID := t.id
 	h.halves = append(h.halves, func(to *member) error {
 		_, err := h.client.Invoke(h.ctx, to.address(), protocol.CodeEndTransaction, end, nil)
-		if h.note("end of transaction %d with %d: %v", end.HalfOffset, outcome, err); t.id != topicID {
+		h.note("end of transaction %d with %d: %v", end.HalfOffset, outcome, err)
+		if t.id != topicID {
 			return nil
 		}
 		return err

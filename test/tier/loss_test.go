@@ -24,7 +24,8 @@ func TestWhatAChangeWouldDestroy(t *testing.T) {
 		}
 		g.putTopic("orders", 2, "+retention=20h")
 		g.send(first, 5, 100)
-		if schedule(); tiered {
+		schedule()
+		if tiered {
 			g.evictAll()
 		}
 		g.run(2 * time.Minute)
@@ -34,6 +35,13 @@ func TestWhatAChangeWouldDestroy(t *testing.T) {
 		schedule()
 
 		type totals [3]int64 // unread, pending, history
+		var byAge, fromLog, fromArchive totals
+		if tiered {
+			fromArchive = totals{3, 1, 2}
+		} else {
+			byAge = totals{3, 0, 2}
+			fromLog = totals{7, 0, 2}
+		}
 		want := map[*loss.Query]totals{
 			{Scope: loss.All}: {7, 2, 2},
 			{Scope: loss.All, Topic: "orders", FromQueue: 1}:           {4, 0, 0},
@@ -42,9 +50,9 @@ func TestWhatAChangeWouldDestroy(t *testing.T) {
 			{Scope: loss.Age, Topic: "orders", Retention: time.Minute}: {3, 0, 2},
 			{Scope: loss.Age, Topic: "orders", Retention: time.Hour}:   {},
 			{Scope: loss.Age, Topic: "orders"}:                         {},
-			{Scope: loss.Age, Retention: time.Minute}:                  map[bool]totals{false: {3, 0, 2}}[tiered],
-			{Scope: loss.Log}:     map[bool]totals{false: {7, 0, 2}}[tiered],
-			{Scope: loss.Archive}: map[bool]totals{true: {3, 1, 2}}[tiered],
+			{Scope: loss.Age, Retention: time.Minute}:                  byAge,
+			{Scope: loss.Log}:     fromLog,
+			{Scope: loss.Archive}: fromArchive,
 		}
 		for q, want := range want {
 			if r, err := admin.CheckLoss(g.ctx, leader, *q); err != nil || (totals{r.Unread, r.Pending, r.History}) != want {
@@ -77,7 +85,8 @@ func TestWhatAChangeWouldDestroy(t *testing.T) {
 			resp, err := leader.Invoke(g.ctx, placement.CodeHoldings, nil, []byte(c.request))
 			g.must(err)
 			var h placement.Holdings
-			if g.must(json.Unmarshal(resp.Body, &h)); strings.Contains(strings.Join(h.Remaining, ";"), "6 consumed messages") != c.stops {
+			g.must(json.Unmarshal(resp.Body, &h))
+			if strings.Contains(strings.Join(h.Remaining, ";"), "6 consumed messages") != c.stops {
 				g.t.Errorf("%+v: a retirement waits for %q", c, h.Remaining)
 			}
 		}

@@ -128,7 +128,8 @@ func (md *model) update() {
 func (md *model) updateQueue(s *state.State, t *state.Topic, k consumequeue.Key) bool {
 	q, known := md.queues[k]
 	if !known {
-		if q.start = s.Beginning(t.Name); s.TopicByID(t.ID) == nil { // the deletion has changed the beginning
+		q.start = s.Beginning(t.Name)
+		if s.TopicByID(t.ID) == nil { // the deletion has changed the beginning
 			return true
 		}
 		md.queues[k] = q

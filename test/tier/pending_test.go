@@ -49,7 +49,8 @@ func (g *group) checkDelivered(want ...string) {
 	for _, m := range g.pullAll(queue("orders", 0)) {
 		got = append(got, string(m.Body))
 	}
-	if slices.Sort(got); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
+	slices.Sort(got)
+	if !slices.Equal(got, slices.Sorted(slices.Values(want))) {
 		g.t.Fatalf("delivered %q, want %q", got, want)
 	}
 }
@@ -214,7 +215,8 @@ func TestPendingMessagesInAMissingObjectWaitUntilAnOperatorGivesThemUp(t *testin
 		pending := func() int64 {
 			return g.state().WaitCount(state.TimedMessages, 2) + g.state().WaitCount(state.HalfMessages, 1)
 		}
-		if g.run(20 * time.Second); pending() != 2 || g.state().DelayCursor(2) != 0 {
+		g.run(20 * time.Second)
+		if pending() != 2 || g.state().DelayCursor(2) != 0 {
 			g.t.Fatalf("%d messages are pending, and the delay level is at %d", pending(), g.state().DelayCursor(2))
 		}
 		for _, iv := range lost.Intervals {

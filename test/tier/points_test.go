@@ -30,7 +30,8 @@ func TestRestoreAtEveryTime(t *testing.T) {
 			}
 			g.awaitBackup()
 			periods, err := restore.Periods(g.ctx, g.store, g.state().Archive().Name)
-			if g.crash(); err != nil || len(periods) == 0 || (logBackup && len(periods) > 1) {
+			g.crash()
+			if err != nil || len(periods) == 0 || (logBackup && len(periods) > 1) {
 				t.Fatalf("%v, %v", periods, err)
 			}
 			for i, at := range sentAt[1:] {

@@ -51,7 +51,8 @@ func TestPopServesOtherQueuesDuringAnOutageAndSpendsNoAttempt(t *testing.T) {
 						}
 					})
 					popped := g.decodeAll(g.leader().ask(protocol.CodePopMessage, &h).Body)
-					if sending.Wait(); len(popped) != 1 || popped[0].QueueID != hot.ID {
+					sending.Wait()
+					if len(popped) != 1 || popped[0].QueueID != hot.ID {
 						t.Fatalf("the long poll got %+v", popped)
 					}
 					g.store.SetFaults(nil)

@@ -502,7 +502,8 @@ func TestReadAheadHidesTheLatencyOfTheStore(t *testing.T) {
 		began := time.Now()
 		g.checkAll()
 		rate := count * size / time.Since(began).Seconds() / (1 << 20)
-		if t.Logf("%.0f MiB/s of virtual time, from %d intervals", rate, len(g.state().Archive().Intervals)); rate < 50 {
+		t.Logf("%.0f MiB/s of virtual time, from %d intervals", rate, len(g.state().Archive().Intervals))
+		if rate < 50 {
 			t.Fail()
 		}
 	})

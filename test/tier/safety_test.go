@@ -247,7 +247,8 @@ func TestBackupWithoutLogIsReplacedEarly(t *testing.T) {
 		for round := range 4 {
 			g.send(queue("orders", 0), 1, 100)
 			g.archiveAll()
-			if g.awaitBackupOf(g.state().Archive().Boundary); round == 0 {
+			g.awaitBackupOf(g.state().Archive().Boundary)
+			if round == 0 {
 				first = g.objects("/log/")
 			}
 		}

@@ -46,7 +46,8 @@ func TestBucketHoldsLittleMoreThanTheLiveMessages(t *testing.T) {
 		lastDay := 24 * roundsPerHour * (sizeOf(quiet) + busyPerRound*sizeOf(busy))
 		var bucket, backup int64
 		for _, object := range g.objects("") {
-			if bucket += object.Size; strings.Contains(object.Name, "/backup/") {
+			bucket += object.Size
+			if strings.Contains(object.Name, "/backup/") {
 				backup += object.Size
 			}
 		}

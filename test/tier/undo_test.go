@@ -19,12 +19,14 @@ func withUndo(t *testing.T, members int, test func(g *group, tiered bool)) {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, members, func(g *group) {
 				g.configure = func(o *broker.Options) {
-					if o.Retention, o.RetentionUndo, o.Tier.DeleteDelay = 24*time.Hour, undoPeriod, 10*time.Second; !tiered {
+					o.Retention, o.RetentionUndo, o.Tier.DeleteDelay = 24*time.Hour, undoPeriod, 10*time.Second
+					if !tiered {
 						withoutTier(o)
 					}
 				}
 				g.start()
-				if g.awaitLevel(); tiered {
+				g.awaitLevel()
+				if tiered {
 					g.awaitTier()
 				}
 				test(g, tiered)
@@ -187,7 +189,8 @@ func TestShortenedRetentionCanBeUndoneOnADiskThatStaysAtItsMinimum(t *testing.T)
 			total, free, err := disk.Usage("/data")
 			g.must(err)
 			disk.SetCapacity(total - free + 7<<20)
-			if g.run(time.Minute); g.state().Retained() == before {
+			g.run(time.Minute)
+			if g.state().Retained() == before {
 				g.t.Fatal("the disk was never short of space")
 			}
 			g.checkMessages(q, g.sent[q][120:])
@@ -227,7 +230,8 @@ func TestShortenedRetentionCanBeUndoneAfterARestore(t *testing.T) {
 	withUndo(t, 1, func(g *group, tiered bool) {
 		q := queue("orders", 0)
 		g.putTopic("orders", 1, "")
-		if g.send(q, 3, 100); tiered {
+		g.send(q, 3, 100)
+		if tiered {
 			g.evictAll()
 		}
 		g.putTopic("orders", 1, "+retention=1m")

@@ -134,7 +134,8 @@ func (s *site) must(program, line string) (output string) {
 	logged := map[string]bool{}
 	s.until(line, func() bool {
 		out, err := run(s.Dir, slices.Concat([]string{"env"}, s.login, []string{program}, strings.Fields(line), []string{"--dir", s.Dir})...)
-		if output = string(out); err != nil && !logged[err.Error()] && len(logged) < 3 {
+		output = string(out)
+		if err != nil && !logged[err.Error()] && len(logged) < 3 {
 			logged[err.Error()] = true
 			s.t.Log(err)
 		}

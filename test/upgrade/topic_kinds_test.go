@@ -378,7 +378,8 @@ func (k *topicKinds) messages(response *remoting.Command) (all []message.Message
 		if err != nil {
 			k.g.t.Fatal(err)
 		}
-		if rest = rest[size:]; !slices.Contains(bodies(all), string(m.Body)) {
+		rest = rest[size:]
+		if !slices.Contains(bodies(all), string(m.Body)) {
 			all = append(all, m)
 		}
 	}

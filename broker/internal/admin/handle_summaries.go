@@ -101,7 +101,8 @@ func (a *summaries) lastUse(group string) time.Time {
 	var latest int64
 	for _, topic := range a.state.KnownTopics(group) {
 		rec, _ := a.state.Subscription(group, topic)
-		if latest = max(latest, rec.LastUsed); rec.Status == subscription.Active {
+		latest = max(latest, rec.LastUsed)
+		if rec.Status == subscription.Active {
 			return time.Now()
 		}
 	}

@@ -50,7 +50,8 @@ func (h *trimmer) trim(r *rpc.Request) error {
 	for queue, first := range below {
 		k := consumequeue.Key{Topic: t.ID, Queue: int32(queue)}
 		held := h.State.Range(k)
-		if began = append(began, held.Min); first > held.Max {
+		began = append(began, held.Min)
+		if first > held.Max {
 			return rpc.Refuse(rpc.ErrBadParameter, "queue %d of topic %s ends at offset %d", queue, t.Name, held.Max)
 		}
 		if at, ok := leased[k]; ok {

@@ -59,7 +59,8 @@ func (s *statusQuestions) send(to askedClient, sent statusQuestion) {
 			return true
 		})
 		var next statusQuestion
-		if s.waiting[to] = rest; len(rest) > 0 {
+		s.waiting[to] = rest
+		if len(rest) > 0 {
 			next = rest[0]
 		} else {
 			delete(s.waiting, to)

@@ -64,7 +64,8 @@ func assignClasses(queues []queuePlan) []time.Duration {
 	longest := make([]time.Duration, 1+len(limits))
 	for i := range queues {
 		q := &queues[i]
-		if q.class = tier.PendingClass; q.ordinals.Min == q.ordinals.Max {
+		q.class = tier.PendingClass
+		if q.ordinals.Min == q.ordinals.Max {
 			continue
 		}
 		if !q.pending {

@@ -99,7 +99,8 @@ func (c *cleaner) round(ctx context.Context, sweep bool) {
 	if sweep {
 		err := c.sweep(ctx, archive)
 		c.problems.note(ctx, sweeping, err)
-		if c.nextSweep = time.Now().Add(c.DeleteDelay); err != nil || c.isNewOwner(archive) {
+		c.nextSweep = time.Now().Add(c.DeleteDelay)
+		if err != nil || c.isNewOwner(archive) {
 			c.nextSweep = time.Now().Add(c.resweepInterval())
 		}
 		if archive = c.State.Archive(); archive == nil || archive.Tier != c.tier {

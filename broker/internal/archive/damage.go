@@ -78,7 +78,8 @@ func (l *damageList) uploads(archive *state.Archive) map[tier.Upload]bool {
 func (l *damageList) reset(leads bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.objects = nil; leads {
+	l.objects = nil
+	if leads {
 		l.objects = map[string]damagedObject{}
 	}
 }

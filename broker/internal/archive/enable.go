@@ -52,7 +52,8 @@ func (a *Archiver) Run(ctx context.Context) {
 			a.problems.note(ctx, reaching, a.writeMarker(ctx))
 		case archive != nil && archive.Name != found:
 			err := a.findArchive(ctx, archive.Tier)
-			if a.problems.note(ctx, reaching, err); err == nil {
+			a.problems.note(ctx, reaching, err)
+			if err == nil {
 				found = archive.Name
 			}
 		}

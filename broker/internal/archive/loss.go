@@ -74,7 +74,8 @@ func addGaps(s *state.State, loss *Loss, view tier.View, t *state.Topic, q tier.
 			return err
 		}
 		end := min(gap.Next, q.Next)
-		if loss.Messages += int64(end - at); len(loss.Ranges) < lostRangesMax {
+		loss.Messages += int64(end - at)
+		if len(loss.Ranges) < lostRangesMax {
 			loss.Ranges = append(loss.Ranges, LostRange{Topic: t.Name, Queue: q.Key.Queue, First: int64(origin + at), Last: int64(origin + end - 1)})
 		}
 		at = end

@@ -141,7 +141,8 @@ func (c *cleaner) replace(ctx context.Context, iv *state.ArchivedInterval) error
 		if errors.Is(err, errStale) {
 			return err
 		}
-		if c.problems.note(ctx, repairing, err); !wait.Sleep(ctx, checkInterval) {
+		c.problems.note(ctx, repairing, err)
+		if !wait.Sleep(ctx, checkInterval) {
 			return ctx.Err()
 		}
 	}

@@ -48,7 +48,8 @@ func (a *Archiver) BytesByTopic(ctx context.Context) (bytes map[string]int64, co
 	if archive == nil || archive.Name != s.archive || s.hasReplaced(archive) {
 		s.reset(archive)
 	}
-	if complete = true; archive == nil {
+	complete = true
+	if archive == nil {
 		return nil, true, nil
 	}
 	if changes := s.changes(archive); len(changes) > 0 {

@@ -42,7 +42,8 @@ type uploadName struct {
 func (u *uploader) run(ctx context.Context) {
 	for good := time.Now(); ; {
 		busy, err := u.step(ctx)
-		if u.problems.note(ctx, uploading, err); err == nil {
+		u.problems.note(ctx, uploading, err)
+		if err == nil {
 			good = time.Now()
 		}
 		pauses := err != nil || !busy
@@ -196,7 +197,8 @@ func (t *transfer) persist(ctx context.Context, try func() error) error {
 		if t.isObsolete != nil && t.isObsolete() {
 			return errStale
 		}
-		if t.problems.note(ctx, t.task, err); !wait.Sleep(ctx, retryPause(since)) {
+		t.problems.note(ctx, t.task, err)
+		if !wait.Sleep(ctx, retryPause(since)) {
 			return ctx.Err()
 		}
 	}

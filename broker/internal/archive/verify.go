@@ -74,7 +74,8 @@ func (a *Archiver) Verify(ctx context.Context, c Check) (Report, error) {
 		switch b := iv.Upload.Boundary; {
 		case b <= after || b > through || !c.covers(iv):
 		case r.Cursor != "" || isStepOver():
-			if r.RemainingBytes += objectBytes(iv); r.Cursor == "" {
+			r.RemainingBytes += objectBytes(iv)
+			if r.Cursor == "" {
 				r.Cursor = fmt.Sprintf(cursorFormat, b-1, through, name)
 			}
 		default:

@@ -85,7 +85,8 @@ func SlowestReader(view light.View, q light.Queue) (group string, from offset.Qu
 	for after := ""; ; {
 		page := view.Consumers(q.Name, after, pageSize)
 		for _, c := range page {
-			if after = c.Group; group == "" || c.Offset() < from {
+			after = c.Group
+			if group == "" || c.Offset() < from {
 				group, from = c.Group, c.Offset()
 			}
 		}
@@ -114,7 +115,8 @@ func (l *lightScan) add(group string, queue int32, stored offset.Queue) {
 
 func (l *lightScan) report(kind loss.Kind, visit func(span)) {
 	for _, s := range l.found {
-		if s.kind = kind; s.messages > 0 {
+		s.kind = kind
+		if s.messages > 0 {
 			visit(s)
 		}
 	}

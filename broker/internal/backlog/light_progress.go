@@ -117,7 +117,8 @@ func (l locator) unconsumed(p light.Progress, end offset.Queue) iter.Seq[LightMe
 				l.queues[m.Key] = q
 			}
 			m.Offset = ref.Ordinal + q.origin
-			if m.isGone = m.Offset < q.first; (m.Lease != nil || at >= p.Consumer.Next) && !yield(m) {
+			m.isGone = m.Offset < q.first
+			if (m.Lease != nil || at >= p.Consumer.Next) && !yield(m) {
 				return
 			}
 		}
@@ -145,7 +146,8 @@ func (v *View) lightLag(group string, t *state.Topic, queue int32) QueueLag {
 			lag.Failed++
 		}
 	}
-	if lag.End = v.state.Range(keyOf(t, queue)).Max; lag.Messages == 0 {
+	lag.End = v.state.Range(keyOf(t, queue)).Max
+	if lag.Messages == 0 {
 		lag.Next = lag.End
 	}
 	lag.Messages = min(lag.Messages, int64(lag.End-lag.Next)) // a message may have counted in several light queues

@@ -35,7 +35,8 @@ func EachMessage(s *state.State, messages state.MessageReader, k consumequeue.Ke
 				at++
 				return false
 			})
-			if units = units[run:]; unreadable != nil {
+			units = units[run:]
+			if unreadable != nil {
 				err = unreadable
 				break
 			}

@@ -53,7 +53,8 @@ func (v *View) Subscriptions(group string) (all []admin.Subscription) {
 		}
 		s := describe(rec)
 		s.InUse = usage.UsesOffsets(topic)
-		if s.Unread = v.unread(group, topic); v.HasLeft(group, topic) {
+		s.Unread = v.unread(group, topic)
+		if v.HasLeft(group, topic) {
 			s.Abandoned = s.Unread
 		}
 		all = append(all, s)

@@ -163,7 +163,8 @@ func (v *View) Readings(g GroupSurvey) iter.Seq[Reading] {
 		if topics.LiteParent(g.Group) != "" || v.lightQueueLags()[g.Name] != nil {
 			for _, t := range v.Consumed(g.Name) {
 				r := v.reading(g.Name, t)
-				if r.Drained = false; !yield(r) {
+				r.Drained = false
+				if !yield(r) {
 					return
 				}
 			}

@@ -50,7 +50,8 @@ func (o *Roster) Lead(ctx context.Context) {
 				}
 			}
 		}
-		if s.propose(ctx); len(s.readers) == 0 {
+		s.propose(ctx)
+		if len(s.readers) == 0 {
 			return wait.UntilTick(time.Now(), idleInterval)
 		}
 		return wait.UntilTick(time.Now(), sweepInterval)
@@ -134,7 +135,8 @@ func (s *sweep) follow(group string, t *state.Topic, readers []string) {
 			c.Offset = at
 			decided, hasBacklog = append(decided, c), hasBacklog || at < endOf(c)
 		}
-		if own = append(own, c); state.ResetUntold(generation) {
+		own = append(own, c)
+		if state.ResetUntold(generation) {
 			resets = append(resets, c)
 		}
 	}

@@ -195,7 +195,8 @@ func (c *Catalog) Status() Status {
 	p := c.position()
 	s := Status{Joining: c.Joining(), Following: p.Epoch != "", Revision: p.Revision, Cluster: string(c.ClusterID())}
 	if f := c.failure.Load(); f != nil {
-		if s.Problem = f.cause; s.Joining || s.Following { // a standalone broker group refuses nothing
+		s.Problem = f.cause
+		if s.Joining || s.Following { // a standalone broker group refuses nothing
 			s.Failing = time.Since(f.since)
 		}
 	}

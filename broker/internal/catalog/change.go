@@ -23,7 +23,8 @@ import (
 func (c *Catalog) SyncFirst(handle func(*rpc.Request) error) func(*rpc.Request) error {
 	return func(r *rpc.Request) error {
 		synced := r.CatalogSynced
-		if r.CatalogSynced = false; synced || c.position().Epoch == "" {
+		r.CatalogSynced = false
+		if synced || c.position().Epoch == "" {
 			return handle(r)
 		}
 		c.mu.RLock()

@@ -45,7 +45,8 @@ func (c *Client) Call(ctx context.Context, req *Request) (*Response, error) {
 	var tried, failures []string
 	for len(queue) > 0 && ctx.Err() == nil {
 		addr := queue[0]
-		if queue = queue[1:]; slices.Contains(tried, addr) {
+		queue = queue[1:]
+		if slices.Contains(tried, addr) {
 			continue
 		}
 		tried = append(tried, addr)

@@ -58,7 +58,8 @@ func lostChanges(catalog, copied *offer) (changes []*state.CatalogRecord) {
 			since, _ := strconv.ParseUint(theirs.record.Value, 10, 64)
 			merged[k] = &state.CatalogRecord{CatalogKey: k, Value: strconv.FormatUint(min(since, m.common), 10)}
 		}
-		if merged[stampKey(k)] = tombstone(stampKey(k)); theirs.written > 0 {
+		merged[stampKey(k)] = tombstone(stampKey(k))
+		if theirs.written > 0 {
 			merged[stampKey(k)] = encode(stampKey(k), theirs.stamp)
 		}
 	}
@@ -90,7 +91,8 @@ func (m merger) keys() map[state.CatalogKey]bool {
 	keys := map[state.CatalogKey]bool{}
 	for _, side := range []Records{m.ours.Records, m.theirs.Records} {
 		for k := range side {
-			if k.Kind = strings.TrimPrefix(k.Kind, stampPrefix); !IsBookkeeping(k) && m.theirs.covers(k) && (k.Scope == "" || m.shares(k.Scope)) {
+			k.Kind = strings.TrimPrefix(k.Kind, stampPrefix)
+			if !IsBookkeeping(k) && m.theirs.covers(k) && (k.Scope == "" || m.shares(k.Scope)) {
 				keys[k] = true
 			}
 		}

@@ -201,7 +201,8 @@ func (s *Server) changesAfter(revision uint64, req *Request) *Response {
 	seen, copied := map[state.CatalogKey]bool{}, s.copiedBy(req)
 	for _, rec := range slices.Backward(changes) {
 		if copied(rec) && !seen[rec.CatalogKey] {
-			if seen[rec.CatalogKey] = true; rec.Value != "" || !resp.Complete {
+			seen[rec.CatalogKey] = true
+			if rec.Value != "" || !resp.Complete {
 				resp.Records = append(resp.Records, rec)
 			}
 		}

@@ -38,7 +38,8 @@ func isRevocable(k state.CatalogKey) bool { return k.Kind == KindAccess && IsAcc
 
 // renewed returns the stamp after rec is written.
 func (s stamp) renewed(rec *state.CatalogRecord) stamp {
-	if s.Changed = max(s.Changed+1, time.Now().UnixMicro()); rec.Value == "" && isRevocable(rec.CatalogKey) {
+	s.Changed = max(s.Changed+1, time.Now().UnixMicro())
+	if rec.Value == "" && isRevocable(rec.CatalogKey) {
 		s.Revoked = s.Changed
 	} else if rec.Value == "" && rec.Kind == KindTopic {
 		s.Deleted = s.Changed

@@ -71,7 +71,8 @@ func planSubscriptions(s *Server, req *Request) (records []*state.CatalogRecord)
 			records = append(records, cmp.Or(reported.Get(k), tombstone(k)))
 		case rec.Kind == KindTopic && rec.Value == "":
 			holders := placements{s.state, s.group}.topicRecords(rec.Name)
-			if delete(holders, rec.Scope); len(holders) == 0 {
+			delete(holders, rec.Scope)
+			if len(holders) == 0 {
 				deletedTopic = rec.Name
 			}
 		}

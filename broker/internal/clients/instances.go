@@ -55,7 +55,8 @@ func (d *declared) equal(other *declared) bool {
 
 // subscribe replaces the subscriptions in d.
 func (g *consumerGroup) subscribe(d *declared, all []protocol.SubscriptionData) {
-	if d.versionAwaited = false; all == nil {
+	d.versionAwaited = false
+	if all == nil {
 		d.subscriptions, d.versions = nil, nil
 		return
 	}
@@ -208,7 +209,8 @@ func (c Consumers) Puller(group, topic string, from Origin, version int64) Pulle
 	}
 	if len(p.Variants) > 1 {
 		own := g.withVersion(topic, from.Client.Addr(), version)
-		if p.Ambiguous = own == nil; own != nil {
+		p.Ambiguous = own == nil
+		if own != nil {
 			p.Subscription, p.Version = own, version
 		}
 	}
@@ -303,7 +305,8 @@ func (g *consumerGroup) instancesWithID(clientID string) []*Client {
 			continue
 		}
 		same := append(byMember[stream], ch)
-		if byMember[stream] = same; len(same) > len(most) || (len(same) == len(most) && stream == nil) {
+		byMember[stream] = same
+		if len(same) > len(most) || (len(same) == len(most) && stream == nil) {
 			most = same
 		}
 	}

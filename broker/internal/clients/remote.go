@@ -212,7 +212,8 @@ func (c *table) dropLostLocked(g *consumerGroup, clientID string) {
 func (c *table) dropRemoteLocked(g *consumerGroup, id uint64) {
 	g.remove(id)
 	of := c.groups[id]
-	if of.consumers.remove(g.name); of.isEmpty() {
+	of.consumers.remove(g.name)
+	if of.isEmpty() {
 		delete(c.groups, id)
 	}
 }

@@ -46,7 +46,8 @@ func (c producerIndex) add(ch *Client) {
 
 func (c producerIndex) remove(ch *Client) {
 	rest := slices.DeleteFunc(c[ch.ClientID], func(known *Client) bool { return known.Conn.ID() == ch.Conn.ID() })
-	if c[ch.ClientID] = rest; len(rest) == 0 {
+	c[ch.ClientID] = rest
+	if len(rest) == 0 {
 		delete(c, ch.ClientID)
 	}
 }

@@ -52,7 +52,8 @@ func (c Consumers) Declared(group string) (all []protocol.ConsumerData, complete
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	g := c.consumers[group]
-	if complete = true; g == nil {
+	complete = true
+	if g == nil {
 		return nil, complete
 	}
 	for _, ch := range g.channels {

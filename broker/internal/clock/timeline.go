@@ -73,7 +73,8 @@ func (t *Timeline) Run(ctx context.Context) {
 		case caughtUp && previous > 0 && stored > previous: // the newest message was stored since the previous sample
 			t.mark(stored, previous+1)
 		}
-		if previous = 0; caughtUp {
+		previous = 0
+		if caughtUp {
 			previous = stored
 		}
 	}

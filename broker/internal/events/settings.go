@@ -36,7 +36,7 @@ var reloadable = []struct {
 	{"store.retention_undo", func(o *settings.Config) any { return o.RetentionUndo }},
 	{"store.retention_size", func(o *settings.Config) any { return o.RetentionBytes }},
 	{"store.disk_free_min", func(o *settings.Config) any { return o.DiskFreeMin }},
-	{"store.when_full", func(o *settings.Config) any { return map[bool]string{true: "refuse", false: "delete"}[o.KeepUnread] }},
+	{"store.when_full", whenFull},
 	{"store.delete_at", func(o *settings.Config) any { return o.DeleteAt }},
 }
 
@@ -51,4 +51,11 @@ func (rec *Recorder) RecordReload(before, now *settings.Config) {
 	if len(all) > 0 {
 		rec.Record(SettingsChanged, "changed", strings.Join(all, " "), "by", "the configuration file")
 	}
+}
+
+func whenFull(o *settings.Config) any {
+	if o.KeepUnread {
+		return "refuse"
+	}
+	return "delete"
 }

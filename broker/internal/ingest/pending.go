@@ -204,7 +204,8 @@ func (p *Pending) End(all []Replacement, done raftlog.Completion) error {
 		if s.Topic != nil {
 			target = consumequeue.Key{Topic: s.Topic.ID, Queue: s.Msg.QueueID}
 		}
-		if records[i] = s.Record; s.Msg.PhysicalOffset > 0 {
+		records[i] = s.Record
+		if s.Msg.PhysicalOffset > 0 {
 			records[i].Msg.PhysicalOffset = p.State.PendingPosition(k, s.Offset, s.Msg.PhysicalOffset)
 		}
 		records[i].Command = state.AppendEndWaits(nil, p.Kind, s.Offset, s.Offset+1, target)
@@ -267,7 +268,8 @@ func (p *Pending) collectResults(notStored, all []Replacement, results []raftlog
 		default:
 			notStored = append(notStored, *s)
 		}
-		if results = results[1:]; s.Topic != nil {
+		results = results[1:]
+		if s.Topic != nil {
 			results = results[1:]
 		}
 	}

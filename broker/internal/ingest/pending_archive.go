@@ -105,7 +105,8 @@ func (d *DueTimes) BeginLoad() (end func()) {
 func (d *DueTimes) Cover(end offset.Queue, isOpen func(offset.Queue) bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.covered = end; d.count <= d.pruneAt {
+	d.covered = end
+	if d.count <= d.pruneAt {
 		return
 	}
 	kept := map[int64][]DueMessage{}

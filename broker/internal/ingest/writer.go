@@ -193,7 +193,8 @@ func (w *Writer) stamp(records []Record, timestamp int64) (size, count int, mayN
 	w.records = records
 	for i := range records {
 		record := &records[i]
-		if record.Msg.StoreTimestamp = timestamp; record.Delay > 0 {
+		record.Msg.StoreTimestamp = timestamp
+		if record.Delay > 0 {
 			record.TagsCode = w.clock.Due(record.Delay)
 		}
 		if len(record.Command) > 0 {

@@ -128,7 +128,8 @@ func (m *Manager) moveAll(ctx context.Context, messages state.MessageReader, all
 				continue
 			}
 			if o := <-outcomes[i]; o.Err == nil && o.Results[0].Code == state.OK {
-				if moved = append(moved, p); !p.queue.isLight {
+				moved = append(moved, p)
+				if !p.queue.isLight {
 					m.Scanner.Settled(p.queue.GroupQueue, p.Lease)
 				}
 			}

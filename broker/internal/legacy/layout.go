@@ -83,7 +83,8 @@ func (d OnDemand) apply(command *layout.Command) (l *layout.Layout, store bool, 
 		l = d.Stored // without what the cluster file adds, which is not verified
 	}
 	next, err := layout.Apply(l, command, d.Observed)
-	if l = cmp.Or(next, l); d.Stored == nil {
+	l = cmp.Or(next, l)
+	if d.Stored == nil {
 		l.ID = rand.Text()
 	}
 	return l, next != nil || (d.Stored == nil && own.Cached != nil), err // an adoption may have dropped the layout
@@ -94,7 +95,8 @@ func (d OnDemand) apply(command *layout.Command) (l *layout.Layout, store bool, 
 // vouch for.
 func currentLayout(stored *layout.Layout, own *layout.Report) (l *layout.Layout, unverified []string) {
 	l = cmp.Or(stored, own.Cached, &layout.Layout{}).Clone()
-	if unverified = l.Merge(own.File); stored == nil {
+	unverified = l.Merge(own.File)
+	if stored == nil {
 		unverified = nil
 		for _, g := range l.Groups {
 			unverified = append(unverified, g.Name)

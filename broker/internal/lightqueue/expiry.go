@@ -63,7 +63,8 @@ func (e *expirer) isExpired(q light.Queue, bound map[string][]*state.Group) bool
 		if config.Expiration == 0 {
 			return isIdle && q.First == q.Next
 		}
-		if isIdle = now-q.LastWrite >= config.Expiration.Milliseconds(); config.ExpireUnread {
+		isIdle = now-q.LastWrite >= config.Expiration.Milliseconds()
+		if config.ExpireUnread {
 			return isIdle
 		}
 	}

@@ -191,7 +191,8 @@ func (h *popHandler) poll(ctx context.Context, p *pop, w *watch) error {
 		case pause == atOnce:
 			continue
 		}
-		if p.r.ReleaseReply(); left <= 0 {
+		p.r.ReleaseReply()
+		if left <= 0 {
 			break
 		}
 		if !p.r.ParkPoll(h.watches.pops.Load(), int64(h.settings.Config().PullsParkedMax)) {

@@ -70,7 +70,8 @@ func (s *Queues) Describe(req lightadmin.Request, visible func(group string) boo
 			break
 		}
 		for _, c := range batch {
-			if after = c.Group; visible(c.Group) {
+			after = c.Group
+			if visible(c.Group) {
 				d.Consumers = append(d.Consumers, s.progress(q, c))
 			}
 		}

@@ -191,7 +191,8 @@ func AppendMessage(dst []byte, read state.LightMessage, change func(m *message.M
 	if err != nil {
 		return dst, err
 	}
-	if m.QueueID, m.QueueOffset = 0, read.Offset; change != nil {
+	m.QueueID, m.QueueOffset = 0, read.Offset
+	if change != nil {
 		change(&m)
 	}
 	return message.AppendStored(dst, &m), nil

@@ -51,7 +51,8 @@ func (ws *watches) leave(w *watch) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	if w.pops--; w.pops == 0 {
-		if delete(ws.byQueue[w.queue], w.group); len(ws.byQueue[w.queue]) == 0 {
+		delete(ws.byQueue[w.queue], w.group)
+		if len(ws.byQueue[w.queue]) == 0 {
 			delete(ws.byQueue, w.queue)
 		}
 	}

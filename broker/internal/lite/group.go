@@ -180,7 +180,8 @@ func (g *group) inspect(name string) (ready bool) {
 	g.setHold(name, t, running)
 	if firstEnd != t.timerEnd {
 		t.stopTimer()
-		if t.timerEnd = firstEnd; firstEnd != 0 {
+		t.timerEnd = firstEnd
+		if firstEnd != 0 {
 			t.timer = g.refreshAfter(name, time.Duration(firstEnd-now)*time.Millisecond)
 		}
 	}
@@ -228,7 +229,8 @@ func (g *group) busy(name string) *busyTopic {
 // setHold moves the messages of a lite topic from the count of their previous holder to that of the present one.
 func (g *group) setHold(name string, t *busyTopic, now hold) {
 	before := t.hold
-	if t.hold = now; now == before {
+	t.hold = now
+	if now == before {
 		return
 	}
 	if now.count > 0 {
@@ -244,7 +246,8 @@ func (g *group) setHold(name string, t *busyTopic, now hold) {
 		g.attempts[now.attempt] = append(g.attempts[now.attempt], name)
 	}
 	rest := slices.DeleteFunc(g.attempts[before.attempt], func(other string) bool { return other == name })
-	if g.attempts[before.attempt] = rest; len(rest) == 0 {
+	g.attempts[before.attempt] = rest
+	if len(rest) == 0 {
 		delete(g.attempts, before.attempt)
 	}
 }

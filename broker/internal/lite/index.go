@@ -199,7 +199,8 @@ func (ix *index) scheduleLocked(p *poll) {
 		ix.Gate.Retry(p.rpc)
 		return
 	}
-	if ix.woken = append(ix.woken, p); ix.servers < serversMax {
+	ix.woken = append(ix.woken, p)
+	if ix.servers < serversMax {
 		ix.servers++
 		ix.tasks.Go(func() {
 			for p := ix.nextWoken(); p != nil; p = ix.nextWoken() {

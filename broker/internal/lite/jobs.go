@@ -44,7 +44,8 @@ func (p *poll) startJob(name string, work func(ctx context.Context, j *job) erro
 	defer p.ix.mu.Unlock()
 	j := &job{Deps: p.ix.Deps, group: p.group, inbox: p.session.inbox, liteTopic: name}
 	at := slices.Index(p.reserved, name)
-	if p.reserved = slices.Delete(p.reserved, at, at+1); at < p.claimed {
+	p.reserved = slices.Delete(p.reserved, at, at+1)
+	if at < p.claimed {
 		p.claimed--
 	}
 	if j.inbox.jobs >= jobsMax || p.group.dropped {

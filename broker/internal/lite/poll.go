@@ -64,7 +64,8 @@ func (p *poll) enter(ix *index) (serveNow bool, err error) {
 	if earlier == nil {
 		return true, nil
 	}
-	if earlier.successor = p; earlier.parkedIn != nil {
+	earlier.successor = p
+	if earlier.parkedIn != nil {
 		earlier.wakeLocked()
 	}
 	return false, nil

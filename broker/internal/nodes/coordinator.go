@@ -232,7 +232,8 @@ func (c *coordinator) answer(r *layout.Report) (*layout.Answer, error) {
 	if err := c.confirmLeader(); err != nil {
 		return nil, err
 	}
-	if _, l, err = c.stored(); isAhead() {
+	_, l, err = c.stored()
+	if isAhead() {
 		return &layout.Answer{}, nil
 	} else if err == nil {
 		err = legacy.CheckNotBehind(l, r)

@@ -146,7 +146,8 @@ func (h *lightOffsets) set(ctx context.Context, r *rpc.Request, payer rpc.Payer,
 			return nil
 		}
 		results, err := rpc.ProposeAndWait(ctx, payer.ProposeReserved, light.AppendCommits(nil, commits...), 1)
-		if commits = commits[:0]; err != nil {
+		commits = commits[:0]
+		if err != nil {
 			return err
 		}
 		return LightResultError(results[0])

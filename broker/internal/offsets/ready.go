@@ -9,7 +9,8 @@ import (
 // withOldestReady fills in lag.ReadyStored.
 func (m *LagMonitor) withOldestReady(r stats.GroupTopic, lag stats.Lag) stats.Lag {
 	t := m.state.TopicByID(r.Topic)
-	if lag.ReadyStored = lag.OldestStored; lag.InFlight == 0 || t == nil {
+	lag.ReadyStored = lag.OldestStored
+	if lag.InFlight == 0 || t == nil {
 		return lag
 	}
 	lag.ReadyStored = 0

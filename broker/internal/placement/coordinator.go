@@ -98,10 +98,12 @@ func (t *term) reconcile(server *catalogserver.Server, operations []*placement.O
 	outdated, journals := maps.Clone(t.tasks), map[placement.Subject]*journal{}
 	for _, op := range operations {
 		j, key := t.journalOf(op), taskKey{op.Subject, op.ID, op.Cancel}
-		if journals[op.Subject] = j; !op.InProgress() {
+		journals[op.Subject] = j
+		if !op.InProgress() {
 			continue
 		}
-		if delete(outdated, key); t.tasks[key] != nil {
+		delete(outdated, key)
+		if t.tasks[key] != nil {
 			continue
 		}
 		cluster, err := t.connect(server)

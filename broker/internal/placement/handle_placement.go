@@ -101,7 +101,8 @@ func (h *handler) status(r *rpc.Request) error {
 	}
 	status := placement.Status{State: h.Settings.Retirement(), CatalogGroup: h.Catalog.Group(), Retired: h.Settings.RetiredGroups()}
 	status.ReadOnly = h.Settings.Permission()&protocol.PermWrite == 0
-	if status.Operations = h.takesPart(); status.CatalogGroup == h.Config.Name {
+	status.Operations = h.takesPart()
+	if status.CatalogGroup == h.Config.Name {
 		status.Holders = catalogserver.Holders(h.State, topicOf(r))
 	}
 	if req.Load {

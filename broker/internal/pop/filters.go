@@ -141,7 +141,8 @@ func (k *filterKeeper) use(f topicFilter, poll time.Duration, ids ...string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	u := k.uses[f]
-	if u.until = max(u.until, until); len(ids) > 0 {
+	u.until = max(u.until, until)
+	if len(ids) > 0 {
 		u.clients = ids
 	}
 	k.uses[f] = u

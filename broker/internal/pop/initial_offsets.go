@@ -64,7 +64,8 @@ func (h *handler) offsetCommands(req *request, queues []*queue) (commands []byte
 	if count > 0 && !h.State.Subscribed(req.reader, req.topic.Name) { // queues that are added later start at their first message
 		whole := state.OffsetCommit{Group: req.reader, Topic: req.topic.Name, Queue: state.WholeTopic, Offset: state.Undecided}
 		marks := []state.OffsetCommit{whole}
-		if whole.Group = req.group.Name; req.broadcasts() { // an instance keeps only the topics of its consumer group
+		whole.Group = req.group.Name
+		if req.broadcasts() { // an instance keeps only the topics of its consumer group
 			marks = append(marks, whole)
 		}
 		commands, count = state.AppendStartOffsets(commands, marks), count+1

@@ -64,7 +64,8 @@ func (sc *scanner) orderedLanesOf(q *queue) (*laneIndex, error) {
 		if len(lanes) == 0 {
 			continue // retention removed it
 		}
-		if l.add(at, lanes[0]); lanes[0] != 0 {
+		l.add(at, lanes[0])
+		if lanes[0] != 0 {
 			l.assigned[at] = lanes[0]
 		}
 	}

@@ -217,7 +217,8 @@ func (lp *longPolls) wakeLocked(wq *waitQueue) {
 	if len(wq.waiting) == 0 || wq.woken {
 		return
 	}
-	if wq.woken = true; !wq.serving {
+	wq.woken = true
+	if !wq.serving {
 		lp.woken = append(lp.woken, wq)
 		lp.wakeup.Ring()
 	}

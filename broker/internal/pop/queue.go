@@ -127,7 +127,8 @@ func (q *queue) reserve(s *state.State, from, end offset.Queue, limit int) offse
 // Exclude implements lease.Scanner. A pop reserves a message before it loads removingBefore, and its lease is applied
 // before the reservation ends. So the pop sees this store, or this check sees its reservation, or the caller its lease.
 func (h *handler) Exclude(end offset.Physical) bool {
-	if h.scanner.removingBefore.Store(int64(end)); end == 0 {
+	h.scanner.removingBefore.Store(int64(end))
+	if end == 0 {
 		return true
 	}
 	h.queueTable.mu.Lock()
@@ -165,7 +166,8 @@ func (q *queue) truncateReservation(r offset.Range, to offset.Queue) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if i := slices.Index(q.reservedRanges, r); i >= 0 {
-		if q.reservedRanges[i].Max = to; to <= r.Min {
+		q.reservedRanges[i].Max = to
+		if to <= r.Min {
 			q.reservedRanges = slices.Delete(q.reservedRanges, i, i+1)
 		}
 	}

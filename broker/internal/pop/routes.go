@@ -109,7 +109,8 @@ func (sc *scanner) routesOf(b *batch, q *queue, floor offset.Queue) *routeIndex 
 	if q.lanes != nil {
 		q.lanes.lastRecheck = time.Time{} // finds the lanes that were handed over
 	}
-	if delete(q.routes, b.topic.Name); filters == nil {
+	delete(q.routes, b.topic.Name)
+	if filters == nil {
 		return nil
 	}
 	x = &routeIndex{
@@ -171,7 +172,8 @@ func (sc *scanner) extendRoutes(b *batch, q *queue, end offset.Queue) (next offs
 		for _, filters := range matches {
 			x.add(filters)
 		}
-		if q.lanesRead.Add(int64(len(matches))); err != nil || len(matches) == 0 || b.timeSliceOver() {
+		q.lanesRead.Add(int64(len(matches)))
+		if err != nil || len(matches) == 0 || b.timeSliceOver() {
 			break
 		}
 	}
@@ -206,7 +208,8 @@ func (sc *scanner) reserveRouted(b *batch, q *queue, floor, end offset.Queue) (c
 		if b.mustLeave(at) {
 			continue
 		}
-		if passed = false; q.reservedOffsets[at] {
+		passed = false
+		if q.reservedOffsets[at] {
 			continue
 		}
 		if !hasFirst {

@@ -389,7 +389,8 @@ func (sc *scanner) newPart(b *batch, q *queue) *batchPart {
 }
 
 func (b *batch) add(part *batchPart) {
-	if part.to = len(b.body); len(part.Messages) > 0 || len(part.Passed) > 0 {
+	part.to = len(b.body)
+	if len(part.Messages) > 0 || len(part.Passed) > 0 {
 		b.parts = append(b.parts, part)
 	}
 }
@@ -425,7 +426,8 @@ func (sc *scanner) read(b *batch, part *batchPart, first offset.Queue, count int
 		if !stoppedMidway || !b.hasRoom() || b.topic == nil || !b.topic.Compacted() {
 			return next, err
 		}
-		if first, count = next, count-done; candidates != nil {
+		first, count = next, count-done
+		if candidates != nil {
 			candidates = candidates[done:]
 		}
 	}

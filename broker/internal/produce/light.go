@@ -80,7 +80,8 @@ func (d *draft) listBatch(s *sender) error {
 			dispatches[i], all = &light.Dispatch{Names: names, Admitted: true}, append(all, names...)
 		}
 	}
-	if slices.Sort(all); len(all) == 0 {
+	slices.Sort(all)
+	if len(all) == 0 {
 		return nil
 	}
 	references := len(all)

@@ -41,7 +41,8 @@ func awaitArchive(p *puller, r *rpc.Request, q *pull) {
 				return
 			}
 			if !q.leads && !r.Forwarded {
-				if r.Deadline = time.Now().Add(p.settings.Config().ForwardBudget); p.forward(r) {
+				r.Deadline = time.Now().Add(p.settings.Config().ForwardBudget)
+				if p.forward(r) {
 					return
 				}
 			}

@@ -98,7 +98,8 @@ func (a *assigners) sweepLocked(now time.Time) {
 	a.swept, a.count = now, 0
 	for key, instances := range a.byTopic {
 		maps.DeleteFunc(instances, func(_ netip.AddrPort, in *assigner) bool { return !in.isLive(now) })
-		if a.count += len(instances); len(instances) == 0 {
+		a.count += len(instances)
+		if len(instances) == 0 {
 			delete(a.byTopic, key)
 		}
 	}

@@ -15,7 +15,8 @@ var mayReadTopic, mayJoinGroup = rpc.OnTopic(access.Sub), rpc.OnGroup(access.Sub
 // pullPermissions requires Sub on the topic, and on the consumer group unless the pull only browses. A rule that
 // denies the consumer group forbids browsing too.
 func pullPermissions(r *rpc.Request, need rpc.Require) {
-	if mayReadTopic(r, need); !browses(r.Ext) || isDeniedToolsGroup(r) {
+	mayReadTopic(r, need)
+	if !browses(r.Ext) || isDeniedToolsGroup(r) {
 		mayJoinGroup(r, need)
 	}
 }

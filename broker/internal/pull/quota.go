@@ -10,7 +10,8 @@ import (
 // deferForQuota reports whether the pull is over quota and has messages to read. If so, it is served again when its
 // turn comes. Otherwise q.grant limits the read that follows.
 func (p *puller) deferForQuota(r *rpc.Request, q *pull) bool {
-	if q.grant = nil; !p.quotas.Active() {
+	q.grant = nil
+	if !p.quotas.Active() {
 		return false
 	}
 	read := quota.Read{

@@ -21,7 +21,8 @@ func (p *puller) redirect(r *rpc.Request, q *pull, wasParked bool) bool {
 		return false
 	}
 	current, generation, _ := p.State.ConsumerOffset(q.group.Name, q.topic.Name, q.key.Queue)
-	if q.generation = generation; q.resets == 0 {
+	q.generation = generation
+	if q.resets == 0 {
 		q.resets = generation + 1 + generation%2
 	}
 	if generation == 0 {

@@ -111,7 +111,8 @@ func (l *Limiter) removeReaderLocked(m *meter, at int) *waitingRead {
 	} else {
 		m.readers = slices.Delete(m.readers, at, at+1)
 	}
-	if l.reads--; len(m.readers) == 0 {
+	l.reads--
+	if len(m.readers) == 0 {
 		m.changed.Ring()
 	}
 	return w

@@ -55,7 +55,8 @@ func TestWaitersAreReleasedInOrder(t *testing.T) {
 			b.after(func() { released = append(released, i) })
 			time.Sleep(BarrierTimeout / 10)
 		}
-		if b.tell("a", 2); !slices.Equal(released, []int{0, 1}) {
+		b.tell("a", 2)
+		if !slices.Equal(released, []int{0, 1}) {
 			t.Errorf("released %v after two changes were sent", released)
 		}
 		next := b.release(start.Add(BarrierTimeout + BarrierTimeout/5))

@@ -47,7 +47,8 @@ func TestOnlyAProvedSuccessorEndsAMemberForGood(t *testing.T) {
 			{"ns0", &outrankedError{winner, time.Now().Add(-refusalLifetime)}, false},
 			{"ns0", io.EOF, true},
 		} {
-			if c.note(step.nameServer, step.answer); (c.Lost() == nil) != step.serves || history.superseded != forGood {
+			c.note(step.nameServer, step.answer)
+			if (c.Lost() == nil) != step.serves || history.superseded != forGood {
 				t.Errorf("against %s, step %d: %v, superseded: %v", winner.Encode(), i, c.Lost(), history.superseded)
 			}
 		}

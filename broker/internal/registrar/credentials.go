@@ -46,7 +46,8 @@ func (g *Registrar) tryCertificates(ctx context.Context, addr string) {
 func (g *Registrar) noteHandshake(addr string, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if delete(g.distrust, addr); keyring.IsCertificateError(err) {
+	delete(g.distrust, addr)
+	if keyring.IsCertificateError(err) {
 		g.distrust[addr] = err.Error()
 	}
 }

@@ -173,7 +173,8 @@ func (g *Registrar) send(ctx context.Context, ns *nameServer, id int64, term uin
 	if _, stillHasKV := resp.Ext.Get(namesrvkv.VersionField); !stillHasKV {
 		ns.hasKV = false
 	}
-	if ns.registered = time.Now(); id == 0 {
+	ns.registered = time.Now()
+	if id == 0 {
 		ns.table = label
 	}
 	g.mu.Lock()

@@ -164,7 +164,8 @@ func AsRegistered(t *state.Topic, permission int32, autoTopics bool) protocol.To
 		c.Perm &= permission
 	}
 	if t.Name == message.AutoCreateKey {
-		if c.Perm &^= protocol.PermInherit; autoTopics {
+		c.Perm &^= protocol.PermInherit
+		if autoTopics {
 			c.Perm |= t.Perm & protocol.PermInherit
 		}
 	}

@@ -55,7 +55,8 @@ func (t *Cleaner) countAllowance(l Limits, v *LogView, space commitlog.Space, ro
 	var pass int64
 	logBytes := int64(v.next - v.first)
 	isNear := room < l.free+4*logBytes
-	if a.carrying, a.longFront = 0, 0; isNear && fixed > 0 {
+	a.carrying, a.longFront = 0, 0
+	if isNear && fixed > 0 {
 		originals := t.state.OriginalCount()
 		messages := min(originals, carriedMax)
 		size := min(logBytes/max(originals, 1)*messages, l.smallestShare(v)/copyFactor)
@@ -67,7 +68,8 @@ func (t *Cleaner) countAllowance(l Limits, v *LogView, space commitlog.Space, ro
 	if err == nil && isNear && t.state.Survivors().InUse() {
 		pass, err = t.bytesForPass(l, v, space)
 	}
-	if a.nextCount = time.Now().Add(recountPauseFactor * time.Since(began)); err != nil {
+	a.nextCount = time.Now().Add(recountPauseFactor * time.Since(began))
+	if err != nil {
 		t.logger.Warn("disk space for copies not counted", "error", err)
 		return
 	}
@@ -75,7 +77,8 @@ func (t *Cleaner) countAllowance(l Limits, v *LogView, space commitlog.Space, ro
 	if a.pass > 0 || t.count.bytes > 0 || fixed > 0 {
 		a.unwrittenIndex = t.compactor.IndexGrowth(0)
 	}
-	if a.releasing = 0; v.archive == nil && !t.carriesPending(l) {
+	a.releasing = 0
+	if v.archive == nil && !t.carriesPending(l) {
 		for _, q := range t.state.PendingQueues() {
 			q.Copies(v.next, func(c compacted.Survivor) bool { a.releasing += int64(c.Size) + ingest.MessageOverhead; return true })
 		}
@@ -96,7 +99,8 @@ func (t *Cleaner) bytesForPass(l Limits, v *LogView, space commitlog.Space) (nee
 		snapshot += growth[i]
 		used += size + int64(float64(size)/interval*float64(snapshot)) + 2*growth[i] // the pages of state.db may be half empty
 		needed = max(needed, used-max(int64(begin-space.Oldest)-space.SegmentBytes, 0))
-		if begin = v.Boundaries[i].Position; i > 0 {
+		begin = v.Boundaries[i].Position
+		if i > 0 {
 			used -= t.snapshotBytesAt(v.Boundaries[i-1].Index)
 		}
 	}

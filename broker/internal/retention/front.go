@@ -109,7 +109,8 @@ func (t *Cleaner) measureFront(l Limits, v *LogView, disks diskspace.Group, full
 	}
 	copies := max(fixed, t.count.bytes)
 	t.needs = diskspace.Needs{Copies: copies, Consumers: max(2*fixed-copies, 0), Compaction: t.allowance.total(), Redundancy: l.keepUnread}
-	if t.node.SetAside(t.needs); isTight {
+	t.node.SetAside(t.needs)
+	if isTight {
 		t.front.PendingBytes = copies
 	}
 

@@ -46,7 +46,8 @@ func RecordLoss(s *state.State, to *events.Recorder, lost map[stats.GroupTopic]i
 	var worst stats.GroupTopic
 	var total int64
 	for key, n := range lost {
-		if total += n; n > lost[worst] || (n == lost[worst] && key.Group < worst.Group) {
+		total += n
+		if n > lost[worst] || (n == lost[worst] && key.Group < worst.Group) {
 			worst = key
 		}
 	}

@@ -132,7 +132,8 @@ func (f *Forecaster) judgeUnread(unread backlog.Holders) (s search) {
 		return s
 	}
 	s.backlogs = slices.DeleteFunc(unread.All, func(h backlog.Holder) bool { return h.Position >= all[len(all)-1].Position && h != u })
-	if s.holder = (Holder{Kind: HeldByGroup, Group: u.Group, Topic: u.Topic}); u.Group == "" {
+	s.holder = (Holder{Kind: HeldByGroup, Group: u.Group, Topic: u.Topic})
+	if u.Group == "" {
 		s.holder.Kind = HeldByTopic
 	}
 	return s

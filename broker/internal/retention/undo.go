@@ -167,7 +167,8 @@ func (e *expirer) watchSpace(l Limits, v *LogView) {
 // the disk stays short of space, l.age applies until it changes, so that all of the old log goes. Only the Cleaner's
 // goroutine may call it.
 func (e *expirer) keptAge(l Limits, v *LogView) time.Duration {
-	if e.watchSpace(l, v); e.needsSpace.Load() {
+	e.watchSpace(l, v)
+	if e.needsSpace.Load() {
 		e.finalAge = l.age
 	}
 	if l.age == e.finalAge || l.age <= 0 || v.archive != nil { // log that is removed stays in the archive

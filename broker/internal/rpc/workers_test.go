@@ -20,7 +20,8 @@ func TestConsumersDoNotWaitBehindSlowRequests(t *testing.T) {
 			}
 			served := false
 			w.Submit(&Request{Rule: &Rule{Class: protocol.Consume}}, func() { served = true })
-			if synctest.Wait(); !served {
+			synctest.Wait()
+			if !served {
 				t.Errorf("a consumer waits behind requests of the class %v", slow.Class)
 			}
 		})

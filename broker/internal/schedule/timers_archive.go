@@ -152,7 +152,8 @@ func (a *archivedTimers) scanOnce(ctx context.Context, r offset.Range, step scan
 		}
 		found, next, err := step(&p, from, r.Max)
 		a.passToLead(found)
-		if from = next; err == nil {
+		from = next
+		if err == nil {
 			continue
 		}
 		if last := len(damaged) - 1; tier.IsDamage(err) && last >= 0 && len(a.State.OpenWaits(nil, a.Kind, damaged[last].Max, next, 1)) == 0 {
@@ -225,7 +226,8 @@ func (a *archivedTimers) deliverLate(ctx context.Context) {
 			return 0
 		}
 		a.passToLead(timerLists{byTimeline: r.early})
-		if batch = slices.Concat(r.unread, batch[r.done:]); len(r.unread) > 0 {
+		batch = slices.Concat(r.unread, batch[r.done:])
+		if len(r.unread) > 0 {
 			wait.Sleep(ctx, tier.RetryPause)
 		}
 		if len(damaged) == 0 && len(r.damaged) > 0 {

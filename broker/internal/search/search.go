@@ -88,7 +88,8 @@ type step struct {
 }
 
 func (s *step) parse(q msgsearch.Query) (err error) {
-	if s.room = msgsearch.MatchesMax; q.Limit > 0 {
+	s.room = msgsearch.MatchesMax
+	if q.Limit > 0 {
 		s.room = min(s.room, q.Limit)
 	}
 	s.floor = q.Floor
@@ -96,7 +97,8 @@ func (s *step) parse(q msgsearch.Query) (err error) {
 		return fmt.Errorf("%w: the time range ends before it begins", msgsearch.ErrQuery)
 	}
 	s.tags, _ = selector.Parse(selector.ExpressionTag, q.Tags) // any text is a list of tags
-	if s.sql = selector.All; strings.TrimSpace(q.SQL) != "" {
+	s.sql = selector.All
+	if strings.TrimSpace(q.SQL) != "" {
 		if s.sql, err = selector.Parse("SQL92", q.SQL); err != nil {
 			return fmt.Errorf("%w: %w", msgsearch.ErrQuery, err)
 		}
@@ -105,7 +107,8 @@ func (s *step) parse(q msgsearch.Query) (err error) {
 }
 
 func (s *step) begin(t *state.Topic, q msgsearch.Query) (err error) {
-	if s.mayMatch = s.tags.MayMatch; backlog.HoldsPending(t) { // the tags codes of pending messages may be due times
+	s.mayMatch = s.tags.MayMatch
+	if backlog.HoldsPending(t) { // the tags codes of pending messages may be due times
 		s.mayMatch = selector.All.MayMatch
 	}
 	if q.Cursor == "" {
@@ -131,7 +134,8 @@ func (s *step) dropFinished() {
 
 // peek sets r.newest, which only guides the order and the size of chunks.
 func (s *step) peek(r *remainder) {
-	if r.newest = (consumequeue.Unit{}); r.Min < r.Max && !s.state.IsOnlyArchived(r.key, r.Max-1) {
+	r.newest = (consumequeue.Unit{})
+	if r.Min < r.Max && !s.state.IsOnlyArchived(r.key, r.Max-1) {
 		if units, _ := s.state.Units(nil, r.key, r.Max-1, 1); len(units) > 0 {
 			r.newest = units[0]
 		}
@@ -147,10 +151,12 @@ func (s *step) run() error {
 		if err != nil && s.page.Searched == 0 {
 			return err
 		}
-		if s.dropFinished(); err != nil || time.Since(s.began) >= stepTime { // the next step reports an error that lasts
+		s.dropFinished()
+		if err != nil || time.Since(s.began) >= stepTime { // the next step reports an error that lasts
 			break
 		}
-		if size = min(2*size, chunkMax); found {
+		size = min(2*size, chunkMax)
+		if found {
 			size = 1
 		}
 	}
@@ -201,7 +207,8 @@ func (s *step) searchChunk(r *remainder, size int) (found bool, _ error) {
 			return
 		}
 		m, _, err := message.DecodeStored(stored)
-		if failure, s.lastSeen = cmp.Or(failure, err), m.StoreTimestamp; err == nil && s.matches(m) {
+		failure, s.lastSeen = cmp.Or(failure, err), m.StoreTimestamp
+		if err == nil && s.matches(m) {
 			matching = append(matching, at)
 		}
 		if s.text.TakeUnreadable() && s.visible(new(m)) {

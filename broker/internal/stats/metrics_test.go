@@ -43,7 +43,8 @@ func TestIdleCountersGiveWayToNewOnes(t *testing.T) {
 	sample(2)
 	all.Offer(left)
 	sample(1)
-	if all.Offer(newcomers); all.Get(newcomers) != nil {
+	all.Offer(newcomers)
+	if all.Get(newcomers) != nil {
 		t.Error("an unused key has taken a counter")
 	}
 	for i, gone := range []uint32{never, left} {
@@ -54,7 +55,8 @@ func TestIdleCountersGiveWayToNewOnes(t *testing.T) {
 	if all.For(newcomers+2) != &all.Others {
 		t.Error("a counter in use was given away")
 	}
-	if sample(idleSamples); all.For(newcomers+2) == &all.Others || all.Get(live) == nil {
+	sample(idleSamples)
+	if all.For(newcomers+2) == &all.Others || all.Get(live) == nil {
 		t.Error("no counter was given away after an hour without use, or the wrong one")
 	}
 }
@@ -89,7 +91,8 @@ func TestAnUnchangedCountTakesOneSample(t *testing.T) {
 	var h history
 	now, c := noon, count{}
 	for tick := range 51 * 360 {
-		if now = now.Add(SampleInterval); tick < 25*360 {
+		now = now.Add(SampleInterval)
+		if tick < 25*360 {
 			c.messages++
 		}
 		h.record(now, c)

@@ -40,7 +40,8 @@ func (a *unansweredChecks) answered(at offset.Queue) {
 	if !a.offsets[at] {
 		return
 	}
-	if delete(a.offsets, at); len(a.offsets) == 0 {
+	delete(a.offsets, at)
+	if len(a.offsets) == 0 {
 		a.allAnswered.Ring()
 	}
 }

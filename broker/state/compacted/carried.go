@@ -104,7 +104,8 @@ func (t *Table) dropBelowLocked(k consumequeue.Key, q *queue, first offset.Queue
 			t.bytes -= int64(p.survivors[0].Size)
 		}
 		t.changedPages[pageName{k, p.first}] = true
-		if p.findOldest(); len(p.survivors) == 0 {
+		p.findOldest()
+		if len(p.survivors) == 0 {
 			q.pages[0], q.pages = nil, q.pages[1:]
 		}
 	}

@@ -47,7 +47,8 @@ func TestCarriedRunAgainstAList(t *testing.T) {
 			}
 		}
 		table.Gather(func(key string, value []byte) {
-			if saved[key] = value; value == nil {
+			saved[key] = value
+			if value == nil {
 				delete(saved, key)
 			}
 		})
@@ -95,7 +96,8 @@ func TestCarriedSetAgainstAList(t *testing.T) {
 		table.Trim(cut)
 		set = slices.DeleteFunc(set, func(s Survivor) bool { return s.Position < cut })
 		table.Gather(func(key string, value []byte) {
-			if saved[key] = value; value == nil {
+			saved[key] = value
+			if value == nil {
 				delete(saved, key)
 			}
 		})

@@ -71,7 +71,8 @@ func TestTableAgainstAList(t *testing.T) {
 			continue
 		}
 		table.Gather(func(key string, value []byte) {
-			if saved[key] = value; value == nil {
+			saved[key] = value
+			if value == nil {
 				delete(saved, key)
 			}
 		})
@@ -103,7 +104,8 @@ func checkQueries(t *testing.T, table *Table, list []Survivor, ordinal offset.Qu
 	var old []Survivor
 	below := 0
 	for _, s := range list {
-		if size += int64(s.Size); s.Position < end {
+		size += int64(s.Size)
+		if s.Position < end {
 			old = append(old, s)
 		}
 		if s.Ordinal < ordinal {

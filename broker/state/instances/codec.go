@@ -26,7 +26,8 @@ func number[N ~int | ~int32 | ~uint32 | ~int64](c *codec, n *N) {
 
 // length writes n, or reads a length that the remaining bytes can hold.
 func (c *codec) length(n int) int {
-	if number(c, &n); c.reads && (c.bad || n < 0 || n > len(c.buf)) {
+	number(c, &n)
+	if c.reads && (c.bad || n < 0 || n > len(c.buf)) {
 		c.bad = true
 		return 0
 	}

@@ -40,7 +40,8 @@ type Table map[string]map[Key]Row
 // Put stores a row, or removes it and reports false if it is empty.
 func (t Table) Put(k Key, r Row) (stored bool) {
 	if r.Reset.ID == 0 && r.Skips.Count == 0 && len(r.Filters) == 0 && len(r.Bindings) == 0 && r.Place.Joined == 0 {
-		if delete(t[k.Group], k); len(t[k.Group]) == 0 {
+		delete(t[k.Group], k)
+		if len(t[k.Group]) == 0 {
 			delete(t, k.Group)
 		}
 		return false

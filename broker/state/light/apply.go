@@ -174,7 +174,8 @@ func (t *Table) take(e Entry, take *Take) (code int32, detail any) {
 			if available.Lease(at) == nil || isSettled(*old) || old.Fence >= take.Fence {
 				return codeStale, nil
 			}
-			if l.Deliveries = old.Deliveries; old.End <= e.GroupTime {
+			l.Deliveries = old.Deliveries
+			if old.End <= e.GroupTime {
 				l.Deliveries = min(old.Deliveries, math.MaxInt32-1) + 1
 			}
 			*old = l

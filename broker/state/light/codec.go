@@ -65,7 +65,8 @@ func (r *reader) flag() bool           { return r.upTo(1) == 1 }
 // count reads the length of a list whose elements take at least one byte each.
 func (r *reader) count() int {
 	n := r.number()
-	if r.require(n <= int64(len(r.src))); r.bad {
+	r.require(n <= int64(len(r.src)))
+	if r.bad {
 		return 0
 	}
 	return int(n)

@@ -116,7 +116,8 @@ func decodeConsumer(group string, b []byte, h *header) (c Consumer, ok bool) {
 		l := Lease{Offset: h.origin + number, Fence: r.number(), Attempt: r.upTo(math.MaxUint64), Deliveries: int32(r.upTo(math.MaxInt32))}
 		l.Suspended, l.End = r.flag(), r.number()
 		r.require(number > last && number < next)
-		if last = number; number >= h.first {
+		last = number
+		if number >= h.first {
 			c.Leases = append(c.Leases, l)
 		}
 	}

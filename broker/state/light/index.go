@@ -78,7 +78,8 @@ func (n *names) add(name []byte) uint32 {
 		id += uint32(bits.TrailingZeros64(^n.used[n.freeFrom]))
 	}
 	i, at, _ := n.seek(name)
-	if n.set(id, name); id%blockSlots == blockSlots-1 {
+	n.set(id, name)
+	if id%blockSlots == blockSlots-1 {
 		b := n.block(id / blockSlots)
 		b.data = bytes.Clone(b.data) // the block is full and needs no room to grow
 	}
@@ -87,7 +88,8 @@ func (n *names) add(name []byte) uint32 {
 		n.leaves = []leaf{{}}
 	}
 	ids := slices.Insert(n.leaves[i].ids, at, id)
-	if n.leaves[i].ids = ids; len(ids) >= leafIDsMax {
+	n.leaves[i].ids = ids
+	if len(ids) >= leafIDsMax {
 		n.leaves[i].ids = ids[:len(ids)/2]
 		n.leaves = slices.Insert(n.leaves, i+1, n.newLeaf(ids[len(ids)/2:]))
 	}

@@ -220,7 +220,8 @@ func (s *pages) flush(part byte, put func(key string, value []byte)) {
 		}
 	}
 	for _, p := range s.changed {
-		if p.changed = false; len(p.data) > 0 {
+		p.changed = false
+		if len(p.data) > 0 {
 			p.stored = p.recordKey(part)
 			put(p.stored, bytes.Clone(p.data))
 		}

@@ -34,7 +34,8 @@ func TestPagesAgainstMap(t *testing.T) {
 			continue
 		}
 		s.flush(0, func(k string, v []byte) {
-			if stored[k] = v; v == nil {
+			stored[k] = v
+			if v == nil {
 				delete(stored, k)
 			}
 		})

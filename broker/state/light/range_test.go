@@ -14,7 +14,8 @@ func TestRangeIsCheapWhateverRetentionHasRemoved(t *testing.T) {
 	}
 	examined := 0
 	first := func(_ uint32, queue int32) offset.Queue {
-		if examined++; queue == gone {
+		examined++
+		if queue == gone {
 			return 0
 		}
 		return 1
@@ -29,7 +30,8 @@ func TestRangeIsCheapWhateverRetentionHasRemoved(t *testing.T) {
 		}
 	}
 	command, _ := new(Sweep).Step(f.View, first)
-	if f.expect(codeOK, command); f.offsets("q").Min != gone {
+	f.expect(codeOK, command)
+	if f.offsets("q").Min != gone {
 		t.Errorf("one sweep leaves %+v", f.offsets("q"))
 	}
 }

@@ -41,7 +41,8 @@ func (t *Table) reserve(e Entry, id uint32, more reservation) {
 // removeUnlessReserved removes a queue, and puts an empty one in its place if it is reserved.
 func (t *Table) removeUnlessReserved(e Entry, name string, id uint32, h *header) {
 	v := t.reservation(id, e.GroupTime)
-	if t.remove(e, id, h); v.messages > 0 && !t.isOrphan(h) {
+	t.remove(e, id, h)
+	if v.messages > 0 && !t.isOrphan(h) {
 		id, _ = t.ensure(e, target{name: []byte(name)}, h.parent)
 		t.reserve(e, id, v)
 	}

@@ -36,7 +36,8 @@ type candidate struct {
 // last step of a pass more is false, and the next call begins another pass.
 func (s *Sweep) Step(v View, first FirstReadable) (command []byte, more bool) {
 	candidates, more := v.t.candidates(s.next, s.GroupTime)
-	if s.next += sweepStep; !more {
+	s.next += sweepStep
+	if !more {
 		s.next = 0
 	}
 	var all []removal

@@ -80,7 +80,8 @@ func (f *fixture) checkpoint() {
 		if reserved -= int64(len(value)); reserved < -1024 {
 			f.t.Fatal("the records take more than UnsavedBytes")
 		}
-		if f.stored[key] = value; value == nil {
+		f.stored[key] = value
+		if value == nil {
 			delete(f.stored, key)
 		}
 	})
@@ -257,7 +258,8 @@ func TestIDsDoNotDependOnRestarts(t *testing.T) {
 		for i := range 200 {
 			f.send(strconv.Itoa(i), 1)
 		}
-		if f.expect(codeOK, AppendDelete(nil, "150", "3", "70")); f == restarted {
+		f.expect(codeOK, AppendDelete(nil, "150", "3", "70"))
+		if f == restarted {
 			f.restart()
 		}
 		for _, name := range []string{"a", "b", "c", "d"} {
@@ -294,7 +296,8 @@ func TestScansCoverManyQueues(t *testing.T) {
 		t.Error("a deleted topic has queues")
 	}
 	f.sweep(Sweep{}, 0)
-	if f.checkpoint(); f.Usage() != (Usage{}) || len(f.stored) != 1 {
+	f.checkpoint()
+	if f.Usage() != (Usage{}) || len(f.stored) != 1 {
 		t.Errorf("after the sweep: %+v, %d records", f.Usage(), len(f.stored))
 	}
 }
@@ -318,7 +321,8 @@ func TestAReservationEndsWithItsLastReleaseItsDeadlineOrItsTopic(t *testing.T) {
 		if len(expire()) != 1 || f.Count(1) != 1 || f.offsets("q") != (offset.Range{Min: 1, Max: 1}) {
 			t.Fatalf("the reserved queue has the offsets %v after its expiry", f.offsets("q"))
 		}
-		if end(f); len(expire()) != 0 || f.reservations.bytes != 0 || len(f.UsageByParent()) != 0 {
+		end(f)
+		if len(expire()) != 0 || f.reservations.bytes != 0 || len(f.UsageByParent()) != 0 {
 			t.Errorf("%s: %v is left", name, f.records())
 		}
 	}

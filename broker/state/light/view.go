@@ -41,7 +41,8 @@ func (v View) Consumer(queue, group string) (q Queue, c Consumer, ok bool) {
 	v.t.mu.RLock()
 	defer v.t.mu.RUnlock()
 	id, h, exists := v.t.lookup(queue)
-	if q = v.t.describe(queue, &h, exists); !exists {
+	q = v.t.describe(queue, &h, exists)
+	if !exists {
 		return q, Consumer{Group: group, Next: q.First}, false
 	}
 	c, ok = v.t.consumer(id, &h, group)
@@ -96,7 +97,8 @@ func (v View) Walk(name string, from, end offset.Queue) iter.Seq2[offset.Queue, 
 		var buffer [4 * runLength]Reference
 		for at := from; at < end; {
 			page, q := v.References(buffer[:0], name, at, int(min(end-at, offset.Queue(len(buffer)))))
-			if at = max(at, q.First); len(page) == 0 {
+			at = max(at, q.First)
+			if len(page) == 0 {
 				return
 			}
 			for _, ref := range page {

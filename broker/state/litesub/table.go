@@ -106,7 +106,8 @@ func (t *Table) Apply(c *Change) (o Outcome) {
 	}
 	cl.subscribed, cl.evicted, t.count, t.changed[c.Client] = subscribed, evicted, t.count+growth, struct{}{}
 	if len(subscribed)+len(evicted) == 0 {
-		if delete(g.clients, cl.id); len(g.clients) == 0 {
+		delete(g.clients, cl.id)
+		if len(g.clients) == 0 {
 			delete(t.groups, c.Group)
 		}
 	}
@@ -165,7 +166,8 @@ func (g *group) link(name string, cl *client) {
 func (g *group) unlink(name string, cl *client) {
 	all := g.several[name]
 	delete(g.sole, name)
-	if delete(all, cl); len(all) == 1 {
+	delete(all, cl)
+	if len(all) == 1 {
 		delete(g.several, name)
 		for last := range all {
 			g.sole[name] = last
@@ -211,7 +213,8 @@ func merged(a, b []string) []string {
 	all := make([]string, 0, len(a)+len(b))
 	for _, name := range b {
 		at, found := slices.BinarySearch(a, name)
-		if all, a = append(all, a[:at]...), a[at:]; !found {
+		all, a = append(all, a[:at]...), a[at:]
+		if !found {
 			all = append(all, name)
 		}
 	}
@@ -225,7 +228,8 @@ func without(a, b []string) (rest []string) {
 	}
 	for _, name := range b {
 		at, found := slices.BinarySearch(a, name)
-		if rest, a = append(rest, a[:at]...), a[at:]; found {
+		rest, a = append(rest, a[:at]...), a[at:]
+		if found {
 			a = a[1:]
 		}
 	}

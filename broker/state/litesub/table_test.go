@@ -71,7 +71,8 @@ func TestTableAgreesWithAModel(t *testing.T) {
 				model[own] = subscribed + min(len(rivals), 1)
 			}
 		}
-		if table.Plan(&c, complete); c.IsEmpty() != maps.Equal(before, model) {
+		table.Plan(&c, complete)
+		if c.IsEmpty() != maps.Equal(before, model) {
 			t.Fatalf("step %d: the plan is %+v, from %v to %v", step, c, before, model)
 		}
 		decoded, ok := DecodeChange(AppendChange(nil, &c))

@@ -198,8 +198,12 @@ func set(cmd *cobra.Command, c *client.Client, f *console.Nodes, on bool) error 
 	if len(failures)+len(f.Unseen()) == 0 && command.IsTerminal(cmd.OutOrStdout()) { // scripts rely on a line for each broker group
 		done = []string{""}
 	}
+	mode := "off"
+	if on {
+		mode = "on"
+	}
 	for _, prefix := range done {
-		fmt.Fprintf(cmd.OutOrStdout(), "%saccess control is %s\n", prefix, map[bool]string{true: "on", false: "off"}[on])
+		fmt.Fprintf(cmd.OutOrStdout(), "%saccess control is %s\n", prefix, mode)
 	}
 	for _, group := range f.Unseen() {
 		failures = append(failures, fmt.Errorf("broker group %s: nothing was changed there, because none of its admin ports is reachable; specify one with --admin, or run the command on one of its nodes", group))

@@ -152,7 +152,8 @@ func TestImportDecidesLikeRocketMQ(t *testing.T) {
 	explained, compared, differing, unlisted := make([]int, len(differences)), 0, 0, 0
 	for _, request := range table.requests { // in order: the last requests delete topics and groups
 		for d, allowed := range decideForAllAccounts(t, b, request) {
-			if compared++; allowed != table.denied[d] {
+			compared++
+			if allowed != table.denied[d] {
 				continue
 			}
 			differing++

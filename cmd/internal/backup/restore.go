@@ -166,7 +166,8 @@ func (o *restoreCommand) decide(cmd *cobra.Command, c *config.Config, r restorat
 	}
 	from := originalOf(&r.backup.Manifest)
 	takesOver, err := o.takesOver(cmd.Context(), c, r.group, from)
-	if r.backup.Copy = !takesOver; err != nil || !takesOver {
+	r.backup.Copy = !takesOver
+	if err != nil || !takesOver {
 		return err
 	}
 	return o.checkMoved(cmd, c, r.group, from)
@@ -294,7 +295,8 @@ func (o *restoreCommand) pick(c *config.Config, copied string) (*config.Broker, 
 	var names []string
 	for i := range c.Brokers {
 		g := &c.Brokers[i]
-		if names = append(names, g.Name); wanted != "" && g.Name != wanted {
+		names = append(names, g.Name)
+		if wanted != "" && g.Name != wanted {
 			continue
 		}
 		return g, nil

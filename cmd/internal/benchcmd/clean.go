@@ -75,7 +75,8 @@ func (f *cleanFlags) clean(cmd *cobra.Command, c *client.Client) error {
 	if found, err = f.withoutApplications(cmd, c, found); err != nil {
 		return err
 	}
-	if found.DryRun = f.dryRun; f.dryRun {
+	found.DryRun = f.dryRun
+	if f.dryRun {
 		return f.output.Print(cmd, found, func() {
 			found.list(cmd.OutOrStdout())
 			fmt.Fprintln(cmd.OutOrStdout(), "would delete", found.summary())

@@ -172,7 +172,8 @@ func (f *versusFlags) write(cmd *cobra.Command, v *bench.Versus) error {
 	for _, file := range f.files {
 		var content bytes.Buffer
 		err := errors.Join(versusWriters[benchFormat(file)](v, &content), os.WriteFile(file, content.Bytes(), 0o666))
-		if failures = errors.Join(failures, err); err == nil {
+		failures = errors.Join(failures, err)
+		if err == nil {
 			fmt.Fprintf(cmd.ErrOrStderr(), "written: %s\n", file)
 		}
 	}

@@ -125,7 +125,8 @@ func TestConfigAndGeneratePrintJSON(t *testing.T) {
 
 	for name, field := range map[string]string{"alerts": "groups", "grafana": "panels"} {
 		var document map[string]any
-		if decodeOutput(t, 0, &document, "generate", name); document[field] == nil {
+		decodeOutput(t, 0, &document, "generate", name)
+		if document[field] == nil {
 			t.Errorf("generate %s has no %s", name, field)
 		}
 	}
@@ -167,7 +168,8 @@ func TestCommandsFindAClusterByItsNameServer(t *testing.T) {
 		{"--perm=r", change{Before: settings{2, "rw"}, After: settings{2, "r"}}},
 	} {
 		var result struct{ Brokers []change }
-		if decodeOutput(t, 0, &result, "topic", "create", "orders", step.flag, "--dir", c.Dir); !slices.Equal(result.Brokers, []change{step.want}) {
+		decodeOutput(t, 0, &result, "topic", "create", "orders", step.flag, "--dir", c.Dir)
+		if !slices.Equal(result.Brokers, []change{step.want}) {
 			t.Errorf("topic create %s: %+v", step.flag, result)
 		}
 	}

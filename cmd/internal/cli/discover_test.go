@@ -23,10 +23,12 @@ func TestNameServerDiscoveryDoesNotHideABrokerGroupThatIsDown(t *testing.T) {
 			return !strings.HasPrefix(r.Stderr, "error: no admin port")
 		})
 	}
-	if answered("cluster", "status"); r.Code != 3 || !strings.Contains(r.Stderr, "RaftNode01") {
+	answered("cluster", "status")
+	if r.Code != 3 || !strings.Contains(r.Stderr, "RaftNode01") {
 		t.Errorf("cluster status: %+v", r)
 	}
-	if answered("backup", "create", filepath.Join(t.TempDir(), "backup")); r.Code != command.ExitUsage ||
+	answered("backup", "create", filepath.Join(t.TempDir(), "backup"))
+	if r.Code != command.ExitUsage ||
 		!strings.Contains(r.Stderr, "--group RaftNode00|RaftNode01") {
 		t.Errorf("backup create without --group: %+v", r)
 	}

@@ -80,7 +80,8 @@ func TestFailedOutput(t *testing.T) {
 			consume := "topic consume orders --from first --group g" + strconv.Itoa(i) + n
 			code, _ := runInto(t, &c.file, consume+" --count 10 -o "+c.format)
 			var next strings.Builder
-			if runInto(t, &next, consume+" --count 1"); code == 0 || !strings.Contains(next.String(), c.next) {
+			runInto(t, &next, consume+" --count 1")
+			if code == 0 || !strings.Contains(next.String(), c.next) {
 				t.Errorf("case %d: exit code %d, and the next run begins with %q", i, code, &next)
 			}
 		}

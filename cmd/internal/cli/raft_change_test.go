@@ -16,7 +16,11 @@ import (
 // members are the ids of the group's members; those of voters end with a +.
 func (c *rejoinCluster) members() (ids []string) {
 	for _, p := range peersOf(c.t, c.dir) {
-		ids = append(ids, p.ID+map[bool]string{true: "+"}[p.Voter])
+		suffix := ""
+		if p.Voter {
+			suffix = "+"
+		}
+		ids = append(ids, p.ID+suffix)
 	}
 	return ids
 }

@@ -43,7 +43,8 @@ func TestAdoptPrintsConflictsOrWhatItDoes(t *testing.T) {
 		"nothing to adopt: the catalog in g0 is followed by g0\n": {Adoption: &admin.Adoption{CatalogGroup: "g0", Following: []string{"g0"}}, Done: true},
 	} {
 		var out strings.Builder
-		if new(adoptCommand).print(&out, result); !strings.HasSuffix(out.String(), want) {
+		new(adoptCommand).print(&out, result)
+		if !strings.HasSuffix(out.String(), want) {
 			t.Errorf("got %q, want it to end with %q", out.String(), want)
 		}
 	}

@@ -64,7 +64,8 @@ func newestLayout(ctx context.Context, c *config.Loaded, as *console.Credentials
 				newest = l
 				AfterFunc(ctx, stragglerWait, cancel)
 			}
-			if answered = true; isOurs {
+			answered = true
+			if isOurs {
 				from = append(from, port)
 			}
 		})

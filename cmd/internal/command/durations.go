@@ -24,7 +24,8 @@ func adaptDurations(cmd *cobra.Command) {
 		if f.Value.Type() != "duration" {
 			return
 		}
-		if f.Value = (durationFlag{f.Value}); f.DefValue == "0s" {
+		f.Value = (durationFlag{f.Value})
+		if f.DefValue == "0s" {
 			f.DefValue = "0" // the help omits "0s" only for pflag's own type
 		}
 	}

@@ -75,7 +75,8 @@ func asksForJSON(cmd *cobra.Command, args []string) bool {
 // reportJSON is Report as one line of JSON.
 func reportJSON(out io.Writer, cmd *cobra.Command, err error) {
 	var text strings.Builder
-	if Report(&text, cmd, err); text.Len() == 0 {
+	Report(&text, cmd, err)
+	if text.Len() == 0 {
 		return
 	}
 	e := json.NewEncoder(out)

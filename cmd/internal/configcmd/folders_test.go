@@ -27,7 +27,8 @@ func checkFolder(t *testing.T, file, node, want, wantEnv string) {
 		if err != nil || entry.IsDir() {
 			return err
 		}
-		if names = append(names, name); name == nodeEnvFile {
+		names = append(names, name)
+		if name == nodeEnvFile {
 			return nil
 		}
 		copied, _ := readFolderFile(filepath.Join(folder, name), name)
@@ -181,7 +182,8 @@ func TestFoldersKeepFilesThatTheCommandDidNotWrite(t *testing.T) {
 	}
 	w.folders(0, "")
 	w.folders(0, "", "n1", "--remove")
-	if w.wantEntries("nodes/n1", certificatesDir); !exists(filepath.Join(w.dir, certificatesDir, "n1.key")) {
+	w.wantEntries("nodes/n1", certificatesDir)
+	if !exists(filepath.Join(w.dir, certificatesDir, "n1.key")) {
 		t.Error("an original was deleted through a link")
 	}
 

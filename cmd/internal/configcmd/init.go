@@ -117,7 +117,8 @@ Without FILE, the cluster file is printed with the secrets inline.`,
 			if !cmd.Flags().Changed("compact") {
 				o.compact = o.secure && !o.full && !o.groupsDiffer()
 			}
-			if o.tls = o.tls || o.secure; len(args) == 0 && o.secure {
+			o.tls = o.tls || o.secure
+			if len(args) == 0 && o.secure {
 				return command.Usagef("--secure requires the FILE argument, because the certificates are written next to the cluster file")
 			}
 			if o.secure && !cmd.Flags().Changed("hosts") {

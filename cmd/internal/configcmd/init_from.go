@@ -47,7 +47,8 @@ func (o *configInitCommand) readTemplate(cmd *cobra.Command) error {
 	}
 	printWarnings(cmd, &o.template.Result)
 	old := &o.template.Config
-	if o.name = old.Brokers[0].Name; !given("groups") {
+	o.name = old.Brokers[0].Name
+	if !given("groups") {
 		o.groups = len(old.Brokers)
 	}
 	switch {

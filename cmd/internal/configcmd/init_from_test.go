@@ -31,7 +31,8 @@ func TestInitFromRocketMQKeepsItsSettingsAndIsSafe(t *testing.T) {
 		}
 		got := c.Cluster + " " + c.DataDir
 		for _, b := range c.Brokers {
-			if got += fmt.Sprint(" ", b.Name, ":", b.Store.Retention.Hours()); b.Store.WhenFull != "refuse" || len(b.Peers) != 3 || b.Listen == "10.9.9.9" {
+			got += fmt.Sprint(" ", b.Name, ":", b.Store.Retention.Hours())
+			if b.Store.WhenFull != "refuse" || len(b.Peers) != 3 || b.Listen == "10.9.9.9" {
 				t.Errorf("broker group %+v", b)
 			}
 		}

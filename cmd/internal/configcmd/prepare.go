@@ -51,7 +51,8 @@ for it is in /etc/fstab but is not mounted, or if anyone but root can change the
 			if err != nil {
 				return err
 			}
-			if err = h.giveFiles(file, &c.Config); data {
+			err = h.giveFiles(file, &c.Config)
+			if data {
 				err = errors.Join(err, h.giveDataDir(c.DataDir, file))
 			}
 			if err != nil {

@@ -64,7 +64,8 @@ func newUse(env command.Environment) *cobra.Command {
 				return command.Usagef("specify either the name of a context or --none")
 			}
 			return edit(cmd, env, &output, func(all *command.Contexts) (err error) {
-				if all.Current = strings.Join(args, ""); !none {
+				all.Current = strings.Join(args, "")
+				if !none {
 					_, err = all.Find(all.Current)
 				}
 				return err

@@ -303,7 +303,8 @@ func (f *filler) changeTopic(name string) {
 		value := f.attribute(a)
 		for _, g := range f.Groups {
 			t, err := f.Client.Admin().TopicAt(f.Ctx, g.Leader().Address, name)
-			if f.Must(err); t != nil {
+			f.Must(err)
+			if t != nil {
 				t.Perm, t.TopicSysFlag, t.TopicFilterType, t.Order, t.Attributes = perm, flag, filter, order, map[string]string{a.Name: value}
 				f.tell(g, protocol.CodeUpdateAndCreateTopicList, protocol.TopicConfigList{TopicConfigList: []protocol.TopicConfig{*t}}.Encode())
 			}

@@ -127,7 +127,8 @@ func (c cluster) askConsole(node *simcluster.Node, route string, answer any) err
 	words := append(strings.Fields(route), "")
 	r, w := httptest.NewRequestWithContext(c.Ctx, words[0], "http://localhost/v1"+words[1], strings.NewReader(words[2])), httptest.NewRecorder()
 	r.RemoteAddr, r.Header = simcluster.ClientHost+":1", http.Header{"X-Access-Key": {"root"}, "X-Secret-Key": {password}}
-	if console.New(o).Handler().ServeHTTP(w, r); w.Code != http.StatusOK || strings.Contains(w.Body.String(), `"failure"`) {
+	console.New(o).Handler().ServeHTTP(w, r)
+	if w.Code != http.StatusOK || strings.Contains(w.Body.String(), `"failure"`) {
 		return fmt.Errorf("%d %s", w.Code, w.Body)
 	}
 	return json.Unmarshal(w.Body.Bytes(), answer)

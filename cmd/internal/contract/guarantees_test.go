@@ -44,7 +44,8 @@ func TestGuarantees(t *testing.T) {
 				all, check := newApplications(c), checks[guarantee.Name]
 				together(all, (*application).create)
 				all = slices.DeleteFunc(all, func(a *application) bool { return a.rules.Kind.Refusal(a.consumer) != "" })
-				if together(all, check.run); check.event != nil {
+				together(all, check.run)
+				if check.event != nil {
 					check.event(c)
 					together(all, check.then)
 				}
@@ -109,14 +110,16 @@ func checkDeadLetter(a *application) {
 		a.check(json.Unmarshal([]byte(line), &letter))
 		letters = append(letters, letter.Body+" of "+letter.Topic)
 	}
-	if slices.Sort(letters); !slices.Equal(letters, []string{"a1 of " + a.topic, "b1 of " + a.topic}) {
+	slices.Sort(letters)
+	if !slices.Equal(letters, []string{"a1 of " + a.topic, "b1 of " + a.topic}) {
 		a.fail("the dead letters are %q", letters)
 	}
 }
 
 func checkResend(a *application) {
 	checkDeadLetter(a)
-	if a.resend(); a.consumer != topicattr.LightPop {
+	a.resend()
+	if a.consumer != topicattr.LightPop {
 		a.gets("a1 b1")
 	}
 	a.resend()

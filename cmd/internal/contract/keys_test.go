@@ -71,7 +71,8 @@ func TestProduceKeepsAKeyInItsQueueDuringOutages(t *testing.T) {
 				c.Pass(3 * time.Minute)
 				fmt.Fprint(lines, strings.Repeat("x\n", 4))
 				lines.Close()
-				if c.Pass(2 * time.Second); name != "the NameServer" {
+				c.Pass(2 * time.Second)
+				if name != "the NameServer" {
 					c.Start()
 				}
 				c.Must(<-result)

@@ -196,7 +196,8 @@ func (c cluster) contents(topic string) (all []string) {
 	c.T.Helper()
 	for request := client.NewPullRequest(client.Queue{Topic: topic, Broker: "g0"}, 0); ; {
 		got, err := c.Client.NewPullConsumer(message.ToolsConsumerGroup).Pull(c.Ctx, request)
-		if c.Must(err); len(got.Messages) == 0 {
+		c.Must(err)
+		if len(got.Messages) == 0 {
 			return all
 		}
 		for _, m := range got.Messages {
@@ -292,7 +293,8 @@ func TestTheConsoleTrimsAndEditsQuotas(t *testing.T) {
 		c.must("group reset slow --topic a --to first")
 		for _, node := range c.Nodes { // the leader and the followers
 			var preview struct{ Messages, Unread int }
-			if c.Must(c.askConsole(node, `POST /groups/g0/topics/a/trim {"to":"last","dry_run":true}`, &preview)); preview.Messages != 3 || preview.Unread != 3 {
+			c.Must(c.askConsole(node, `POST /groups/g0/topics/a/trim {"to":"last","dry_run":true}`, &preview))
+			if preview.Messages != 3 || preview.Unread != 3 {
 				c.T.Errorf("preview: %+v", preview)
 			}
 		}

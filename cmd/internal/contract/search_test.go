@@ -120,7 +120,8 @@ func TestSearchContinuesAfterAFailOver(t *testing.T) {
 			c.Must(err)
 			found = append(found, more...)
 		}
-		if slices.Sort(found); !slices.Equal(found, numbersTo(300)) {
+		slices.Sort(found)
+		if !slices.Equal(found, numbersTo(300)) {
 			t.Errorf("the pages have %v", found)
 		}
 	})
@@ -134,7 +135,8 @@ func TestSearchWithACountFindsTheNewestMatches(t *testing.T) {
 			where := fmt.Sprintf("--broker g%d --queue %d", max(c.Rand.IntN(2), n/80), max(c.Rand.IntN(3), n/80))
 			tag := []string{"refunded", "paid", "paid"}[min(c.Rand.IntN(3), n%10)]
 			c.must(fmt.Sprintf("topic produce orders -m Order-%d --tag %s %s", n, tag, where))
-			if c.Pass(10 * time.Millisecond); tag == "refunded" {
+			c.Pass(10 * time.Millisecond)
+			if tag == "refunded" {
 				refunds = append(refunds, n)
 			}
 		}

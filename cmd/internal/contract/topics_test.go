@@ -18,7 +18,8 @@ import (
 func (c cluster) expectBodies(args, want string) {
 	c.T.Helper()
 	got := strings.Fields(c.expect(0, "topic consume --until-end -o raw "+args, ""))
-	if slices.Sort(got); strings.Join(got, " ") != want {
+	slices.Sort(got)
+	if strings.Join(got, " ") != want {
 		c.T.Errorf("topic consume %s printed %q, want %s", args, got, want)
 	}
 }
@@ -51,7 +52,8 @@ func TestPipes(t *testing.T) {
 		c.expect(0, "topic consume b --last 1 --tags t3 -o json", "", `"KEYS":"k`, `"p":"q"`)
 		sent := c.expect(0, "topic produce keyed -i json", c.must("topic consume a -e -o json --tags t0||t1"))
 		queues := regexp.MustCompile(`broker=\S+ queue=\d+`).FindAllString(sent, -1)
-		if slices.Sort(queues); len(slices.Compact(queues)) != 2 {
+		slices.Sort(queues)
+		if len(slices.Compact(queues)) != 2 {
 			c.T.Errorf("two keys went to %q", queues)
 		}
 		c.must("topic produce chat --lite-topic s -m hi")
@@ -173,7 +175,8 @@ func TestMistypedNamesAreReportedAtOnce(t *testing.T) {
 		} {
 			for line := range strings.SplitSeq(strings.ReplaceAll(kind.lines, "CLUSTER", c.Groups[0].Leader().Options().Cluster), ";") {
 				began := time.Now()
-				if c.expect(kind.code, line, "", kind.says); time.Since(began) > time.Second {
+				c.expect(kind.code, line, "", kind.says)
+				if time.Since(began) > time.Second {
 					c.T.Errorf("%s took %v", line, time.Since(began))
 				}
 			}

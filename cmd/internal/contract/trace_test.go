@@ -141,7 +141,8 @@ func TestTraceOfPendingMessagesAndAcrossBrokerGroups(t *testing.T) {
 		c.wantTrace("timed", "sent scheduled stored dead =dead")
 		c.Groups[2].Crash()
 		out, err := c.run("message trace timed")
-		if c.Refused(err, "incomplete: broker group g2"); !strings.Contains(out, "stored in queue 0 of g1") {
+		c.Refused(err, "incomplete: broker group g2")
+		if !strings.Contains(out, "stored in queue 0 of g1") {
 			t.Errorf("the other broker groups' part is missing:\n%s", out)
 		}
 	})

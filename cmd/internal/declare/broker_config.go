@@ -148,7 +148,8 @@ func (p *plan) wantedOverrides() table[string] {
 			continue
 		}
 		subject, groups := admin.OverrideSubject+o.Key, o.BrokerGroups
-		if p.declared[subject] = o.At; groups == nil {
+		p.declared[subject] = o.At
+		if groups == nil {
 			groups = all
 		}
 		for _, g := range groups {

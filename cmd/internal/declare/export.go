@@ -171,7 +171,8 @@ func (f *file) leaveOutAccess(notes io.Writer) {
 	if len(others) < len(f.Overrides) {
 		omitted = append(omitted, "whether access control is on")
 	}
-	if f.Overrides = others; omitted != nil {
+	f.Overrides = others
+	if omitted != nil {
 		fmt.Fprintf(notes, "note: the file leaves out %s; --passwords includes that\n", strings.Join(omitted, ", and "))
 	}
 }
@@ -256,7 +257,8 @@ func blocks[T, B any](cmd *cobra.Command, kind string, objects table[T], convert
 func (c *cluster) layout(name string) topicattr.Layout {
 	all, writable := topicattr.Layout{}, topicattr.Layout{}
 	for g, t := range c.topics[name] {
-		if all[g] = t.WriteQueueNums; t.WriteQueueNums > 0 {
+		all[g] = t.WriteQueueNums
+		if t.WriteQueueNums > 0 {
 			writable[g] = t.WriteQueueNums
 		}
 	}

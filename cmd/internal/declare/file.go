@@ -188,7 +188,10 @@ func refusal(problems config.Problems) error {
 		return nil
 	}
 	slices.SortStableFunc(problems, func(a, b config.Problem) int { return cmp.Or(cmp.Compare(a.Origin, b.Origin), a.Line-b.Line) })
-	rest := map[bool]string{false: "and %d more", true: "and at least %d more"}[len(problems) >= problemsCounted]
+	rest := "and %d more"
+	if len(problems) >= problemsCounted {
+		rest = "and at least %d more"
+	}
 	if problems = slices.Compact(problems); len(problems) > problemsMax {
 		problems = append(problems[:problemsMax], config.Problem{Message: fmt.Sprintf(rest, len(problems)-problemsMax)})
 	}

@@ -104,7 +104,8 @@ func groupOf(c protocol.SubscriptionGroupConfig) group {
 func canonicalPolicy(text string) string {
 	var policy any
 	d := json.NewDecoder(strings.NewReader(text))
-	if d.UseNumber(); d.Decode(&policy) != nil || policy == nil {
+	d.UseNumber()
+	if d.Decode(&policy) != nil || policy == nil {
 		return ""
 	}
 	if sorted, _ := json.Marshal(policy); string(sorted) != `{"type":"CUSTOMIZED"}` {

@@ -117,7 +117,8 @@ func (p *plan) pruneKV(wanted table[string]) {
 		return declared
 	})
 	for _, e := range extra {
-		if e.Value = ""; p.ifPruning(kindKV, []string{e.name()}) != nil {
+		e.Value = ""
+		if p.ifPruning(kindKV, []string{e.name()}) != nil {
 			p.planEntry(kindKV, e.name(), e)
 		}
 	}

@@ -200,7 +200,8 @@ func check[T any](ctx context.Context, p *plan, items []T, request func(brokerGr
 		err := p.each(ctx, func(ctx context.Context, leader admin.Leader) error {
 			result := results[leader.Name]
 			err := admin.CheckChanges(ctx, leader, request(leader.Name, some), &result)
-			if results[leader.Name] = result; err != nil && unlessUnsupported(err) == nil {
+			results[leader.Name] = result
+			if err != nil && unlessUnsupported(err) == nil {
 				p.warn("brokers before release 0.8 cannot check changes in advance or compare passwords")
 			}
 			return unlessUnsupported(err)

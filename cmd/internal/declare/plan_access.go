@@ -69,11 +69,13 @@ func (p *plan) planUser(u user, c *change) {
 		u.Password = rand.Text()
 		p.warn("user %s has no password in the file, and cannot sign in until you add one or run: raftmq user update %[1]s --password", shell.Quote(u.Name))
 	case len(p.users[u.Name]) < len(p.brokers):
-		if u.Disabled = cmp.Or(u.Disabled, old.Disabled); !u.hasPassword() {
+		u.Disabled = cmp.Or(u.Disabled, old.Disabled)
+		if !u.hasPassword() {
 			p.refuse(subject, "name", "some broker groups lack the user, so it needs password or password_file")
 		}
 	case u.Name == p.self:
-		if when = putOwnUser; (old.Super && !u.Super) || valueOr(u.Disabled, false) {
+		when = putOwnUser
+		if (old.Super && !u.Super) || valueOr(u.Disabled, false) {
 			p.refuse(subject, "name", "the user who runs this command cannot be disabled or lose super; correct the file, or run it as another user")
 		}
 	}
@@ -97,7 +99,8 @@ func (p *plan) planRules(u user) {
 			}
 		}
 	}
-	if p.unchanged += len(wanted) - len(changed); len(changed) == 0 {
+	p.unchanged += len(wanted) - len(changed)
+	if len(changed) == 0 {
 		return
 	}
 	var changes []*change

@@ -146,7 +146,8 @@ func (p *plan) pruneTopic(ctx context.Context, name string) error {
 		subject: "Topic:" + name, when: deleteTopics, change: c,
 		obstacle: func(ctx context.Context) (string, error) {
 			held, err := p.contentOf(ctx, name)
-			if c.Details = []string{"with " + held.summary()}; err != nil {
+			c.Details = []string{"with " + held.summary()}
+			if err != nil {
 				return "", err
 			}
 			return p.topicObstacle(ctx, name, held)
@@ -186,7 +187,8 @@ func (c *cluster) contentOf(ctx context.Context, topics ...string) (held content
 	for _, name := range topics {
 		err = errors.Join(err, c.each(ctx, func(ctx context.Context, leader admin.Leader) error {
 			part, err := admin.CheckLoss(ctx, leader, loss.Query{Scope: loss.All, Topic: name})
-			if held.Add(part); errors.Is(err, admin.ErrNoLossCheck) || client.IsUnauthorized(err) {
+			held.Add(part)
+			if errors.Is(err, admin.ErrNoLossCheck) || client.IsUnauthorized(err) {
 				held.uncounted = true
 				return nil
 			}
@@ -258,7 +260,8 @@ func (c *cluster) groupsBehind(ctx context.Context, topic string, held content) 
 	err = c.each(ctx, func(ctx context.Context, leader admin.Leader) error {
 		var readers protocol.GroupList
 		err := leader.Query(ctx, protocol.CodeQueryTopicConsumeByWho, &protocol.TopicHeader{Topic: topic}, &readers)
-		if groups = append(groups, readers.GroupList...); client.IsCode(err, protocol.TopicNotExist) {
+		groups = append(groups, readers.GroupList...)
+		if client.IsCode(err, protocol.TopicNotExist) {
 			return nil
 		}
 		return err

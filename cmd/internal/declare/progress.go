@@ -39,7 +39,8 @@ func (p *progress) add(n int) {
 		return
 	}
 	line := fmt.Sprintf("%s [%-*s] %d/%d", p.label, cells, strings.Repeat("=", cells*p.done/p.total), p.done, p.total)
-	if p.drawn = time.Now(); p.terminal {
+	p.drawn = time.Now()
+	if p.terminal {
 		p.width = len(line)
 		fmt.Fprint(p.out, "\r", line)
 	} else {

@@ -125,7 +125,8 @@ func (t *topic) flags(old protocol.TopicConfig) (sysFlag int32, filterType strin
 func topicOf(c protocol.TopicConfig) topic {
 	t := topic{Name: c.TopicName, Queues: &c.WriteQueueNums, OrderFlag: c.Order}
 	t.Settings, t.Attributes = settingsOf(topicKeyed, c.Attributes)
-	if t.SysFlag = unlessDefault(c.TopicSysFlag, 0); c.TopicFilterType != singleTag {
+	t.SysFlag = unlessDefault(c.TopicSysFlag, 0)
+	if c.TopicFilterType != singleTag {
 		t.FilterType = c.TopicFilterType
 	}
 	if c.ReadQueueNums != c.WriteQueueNums || c.WriteQueueNums == 0 {

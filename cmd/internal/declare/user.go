@@ -91,7 +91,8 @@ func (r *rule) validate(cmd *cobra.Command, report reporter) {
 		return nil
 	}
 	pattern, err := access.ParsePattern(r.Resource)
-	if report(r.At, "resource", err); err == nil {
+	report(r.At, "resource", err)
+	if err == nil {
 		report(r.At, "resource", ifDenial(access.CheckRule(r.Resource, r.Deny != nil, nil)))
 	}
 	report(r.At, "allow", unless((r.Allow == nil) != (r.Deny == nil), "a rule needs either allow or deny"))
@@ -108,7 +109,8 @@ func (r *rule) validate(cmd *cobra.Command, report reporter) {
 	for i, text := range r.From {
 		source, err := access.ParseSource(text)
 		report(r.At, "from", cmp.Or(err, ifDenial(cidr.Check(source))))
-		if r.From[i], anywhere = source.String(), anywhere || !source.IsValid(); source.IsSingleIP() {
+		r.From[i], anywhere = source.String(), anywhere || !source.IsValid()
+		if source.IsSingleIP() {
 			r.From[i] = source.Addr().String()
 		}
 	}
@@ -122,7 +124,10 @@ func lowerCase(names []string) []string {
 }
 
 func (r *rule) policyType() string {
-	return map[bool]string{true: "Default", false: "Custom"}[r.Default]
+	if r.Default {
+		return "Default"
+	}
+	return "Custom"
 }
 
 // slot names the rules of a user that brokers replace and delete together.
@@ -215,7 +220,8 @@ func (q *quotaBlock) rates() []rateKey {
 
 func (q *quotaBlock) validate(report reporter) {
 	subject, err := admin.ParseQuotaSubject(q.Subject)
-	if report(q.At, "subject", err); err == nil {
+	report(q.At, "subject", err)
+	if err == nil {
 		q.Subject = subject.String()
 	}
 	q.limits = admin.QuotaLimits{}

@@ -77,7 +77,8 @@ func (d *Cluster) Status(ctx context.Context) Status {
 	for i := range s.Nodes {
 		wg.Go(func() {
 			n := &s.Nodes[i]
-			if d.ask(ctx, n); n.Alive && n.View == nil && d.isRemoved(n) {
+			d.ask(ctx, n)
+			if n.Alive && n.View == nil && d.isRemoved(n) {
 				n.Role, n.NonMember = "waiting", true
 			}
 		})

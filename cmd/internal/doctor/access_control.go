@@ -36,7 +36,8 @@ func askAccess(ctx context.Context, found *console.Nodes, group string) groupAcc
 	for i := range found.Members {
 		if m := &found.Members[i]; m.Group == group {
 			told, err := found.Client(m.Admin).Refusals(ctx, group)
-			if access.err = err; err == nil {
+			access.err = err
+			if err == nil {
 				access.users, access.authentication, access.authorization = told.Users, told.Who, told.May
 				break
 			}

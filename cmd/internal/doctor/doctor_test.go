@@ -72,7 +72,8 @@ func TestDisksAreJudgedByWhatTheyAre(t *testing.T) {
 	}
 	for kind, want := range map[string]string{"ext4": levelOK, "tmpfs": levelWrong, "nfs4": levelWarning, "overlay": levelWarning, "fuse.sshfs": levelWarning} {
 		var r report
-		if (&volume{kind: kind}).judge(&r, "d"); r[0].Level != want {
+		(&volume{kind: kind}).judge(&r, "d")
+		if r[0].Level != want {
 			t.Errorf("%s: %+v", kind, r)
 		}
 	}
@@ -207,7 +208,8 @@ func TestWhatMembersSayOfEachOther(t *testing.T) {
 		}
 	}
 	r = nil
-	if cluster(&r, []peer{{err: errors.New("silent")}}, nil); r.count(levelOK) != 1 || len(r) != 1 {
+	cluster(&r, []peer{{err: errors.New("silent")}}, nil)
+	if r.count(levelOK) != 1 || len(r) != 1 {
 		t.Errorf("before anything is started: %+v", r)
 	}
 }

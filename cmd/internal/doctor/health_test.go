@@ -27,7 +27,8 @@ func TestHealthFindingsAreWarnings(t *testing.T) {
 		port := httptest.NewServer(tt.port)
 		leader := console.NodeMember{MemberView: console.MemberView{Group: "G", Node: "n0", Role: "leader", Serving: true}, Admin: port.Listener.Addr().String()}
 		var r report
-		if checkHealth(t.Context(), &r, &console.Nodes{Members: []console.NodeMember{leader}}, nil); !slices.Equal(r, report{tt.want}) {
+		checkHealth(t.Context(), &r, &console.Nodes{Members: []console.NodeMember{leader}}, nil)
+		if !slices.Equal(r, report{tt.want}) {
 			t.Errorf("%s release: %+v, want %+v", release, r, tt.want)
 		}
 		port.Close()

@@ -83,7 +83,8 @@ func (o *observed) probe(ctx context.Context, addresses map[string][]string) {
 	o.ports = map[string]map[string]command.Transport{}
 	for kind, all := range addresses {
 		seen, greeting := map[string]command.Transport{}, command.RemotingGreeting
-		if o.ports[kind] = seen; kind == grpcPorts {
+		o.ports[kind] = seen
+		if kind == grpcPorts {
 			greeting = command.GRPCGreeting
 		}
 		for _, address := range slices.Compact(slices.Sorted(slices.Values(all))) {

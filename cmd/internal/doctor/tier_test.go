@@ -47,7 +47,8 @@ func TestVersionedBucket(t *testing.T) {
 			t.Fatal(err)
 		}
 		var r report
-		if checkVersioning(t.Context(), &r, store, ""); r.count(levelWarning) != warnings || r.count(levelWrong) > 0 {
+		checkVersioning(t.Context(), &r, store, "")
+		if r.count(levelWarning) != warnings || r.count(levelWrong) > 0 {
 			t.Errorf("%q: %+v", status, r)
 		}
 	}

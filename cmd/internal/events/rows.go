@@ -38,7 +38,8 @@ func (open openRows) add(events []event) (changed []*row) {
 			r = &row{}
 			open[key] = r
 		}
-		if r.events = append(r.events, e); !listed[r] {
+		r.events = append(r.events, e)
+		if !listed[r] {
 			listed[r], changed = true, append(changed, r)
 		}
 	}
@@ -77,7 +78,8 @@ func (r *row) text() (text string) {
 		if seen[change] || (e.Minor && hasMajor) {
 			continue
 		}
-		if seen[change] = true; text == "" {
+		seen[change] = true
+		if text == "" {
 			text = e.Text
 		} else {
 			_, what, _ := strings.Cut(e.Text, " at "+e.Fields["from"]+" ")

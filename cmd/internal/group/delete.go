@@ -99,7 +99,8 @@ func (c *cluster) delete(ctx context.Context, was summary) error {
 	if err != nil {
 		return err
 	}
-	if err = c.admin.DeleteRoutes(ctx, "", message.RetryTopic(group)); kept == nil {
+	err = c.admin.DeleteRoutes(ctx, "", message.RetryTopic(group))
+	if kept == nil {
 		err = errors.Join(err, c.admin.DeleteRoutes(ctx, "", message.DLQTopic(group)))
 	} else if was.Dead > 0 {
 		err = errors.Join(fmt.Errorf("%w; raftmq dlq purge deletes them", kept), err)

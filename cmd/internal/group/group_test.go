@@ -126,13 +126,16 @@ func TestGroupsOfARealCluster(t *testing.T) {
 		moves[0].After != 0 || lag().Offset == 0 {
 		t.Errorf("a dry run: %+v, then %+v", moves, lag())
 	}
-	if c.MustClient("group", "reset", "billing", "--to", "first"); lag().Lag != 8 {
+	c.MustClient("group", "reset", "billing", "--to", "first")
+	if lag().Lag != 8 {
 		t.Errorf("after a reset to the first message: %+v", lag())
 	}
-	if c.MustClient("group", "reset", "billing", "--to", "last"); lag().Lag != 0 {
+	c.MustClient("group", "reset", "billing", "--to", "last")
+	if lag().Lag != 0 {
 		t.Errorf("after a reset to the end: %+v", lag())
 	}
-	if c.MustClient("group", "reset", "billing", "--to", "1h", "--queue", "0"); lag().Lag != 8 {
+	c.MustClient("group", "reset", "billing", "--to", "1h", "--queue", "0")
+	if lag().Lag != 8 {
 		t.Errorf("after a reset to an hour ago: %+v", lag())
 	}
 	groups := decode[[]summary](t, c.MustClient("group", "list", "-o", "json"))

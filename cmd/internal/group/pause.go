@@ -62,7 +62,11 @@ func withConsumeEnable(env command.Environment, enabled bool, done string, cmd *
 				return err
 			}
 			if existing.ConsumeEnable == enabled {
-				fmt.Fprintf(cmd.ErrOrStderr(), "consumer group %s was %s\n", group, map[bool]string{true: "not paused", false: "paused already"}[enabled])
+				was := "paused already"
+				if enabled {
+					was = "not paused"
+				}
+				fmt.Fprintf(cmd.ErrOrStderr(), "consumer group %s was %s\n", group, was)
 			}
 			return f.Print(cmd, consumption{group, enabled}, func() { fmt.Fprintf(cmd.OutOrStdout(), "consumer group %s %s\n", group, done) })
 		})

@@ -91,7 +91,8 @@ func (p *pruner) run(cmd *cobra.Command, c *cluster) error {
 	if err != nil {
 		return err
 	}
-	if found.DryRun = p.dry; !p.dry && len(found.Groups) > 0 {
+	found.DryRun = p.dry
+	if !p.dry && len(found.Groups) > 0 {
 		if !p.yes {
 			found.printTable(cmd.ErrOrStderr())
 			question := fmt.Sprintf("Delete these %d consumer groups with their offsets, retries and dead letters?", len(found.Groups))

@@ -71,7 +71,8 @@ func (s *subscriber) pop(broker, address, tag string) error {
 		m, size, undecodable := message.DecodeStored(body)
 		s.Must(undecodable)
 		number, at := numberOf(m.Body), int64(m.QueueOffset)
-		if s.received.Store(number, true); tags[number%2] != tag {
+		s.received.Store(number, true)
+		if tags[number%2] != tag {
 			s.T.Errorf("delivery: the instance for %s got message %d", tag, number)
 		}
 		_, err = s.Client.Invoke(s.Ctx, address, protocol.CodeAckMessage, &protocol.AckMessageHeader{

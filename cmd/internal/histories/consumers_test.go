@@ -124,7 +124,8 @@ func polling(poll func(r *reader, ctx context.Context, group, address string) er
 	return func(r *reader, ctx context.Context) {
 		for wait.Sleep(ctx, popInterval) {
 			route, err := r.client.Route(ctx, r.topic.name)
-			if r.failed(err); err != nil || r.paused.Load() {
+			r.failed(err)
+			if err != nil || r.paused.Load() {
 				continue
 			}
 			for _, b := range route.Brokers {

@@ -100,7 +100,8 @@ func TestACopyOfOneNodeDoesNotOutwaitItsOriginal(t *testing.T) {
 				s := h.copyDisks()
 				original, copied, moved := h.nodes[1], s.nodes[1], s.config.Brokers[0].Peers[1]
 				s.config.Namesrv = h.config.Namesrv
-				if copy(s.config.Brokers[0].Peers, h.config.Brokers[0].Peers); hasOwnAddress {
+				copy(s.config.Brokers[0].Peers, h.config.Brokers[0].Peers)
+				if hasOwnAddress {
 					s.config.Brokers[0].Peers[1] = moved
 				}
 				copied.Boot()

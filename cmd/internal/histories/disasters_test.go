@@ -188,7 +188,8 @@ func (h *history) loseAllMachines() {
 // restoreBucket loses all machines, and follows "The cluster, from the bucket" in docs/recovery.md on new ones.
 // With startFirst, the empty nodes run for a while before the operator arrives.
 func (h *history) restoreBucket(startFirst bool) {
-	if h.loseAllMachines(); startFirst {
+	h.loseAllMachines()
+	if startFirst {
 		h.visit(h.nodes)
 	}
 	h.mustOn(h.nodes[0], "backup restore --from-bucket")
@@ -268,7 +269,8 @@ func (h *history) copyOfOneGroup() {
 func (h *history) copyFromBucket(rehearsal bool) {
 	h.Pass(tierInterval)
 	s, flags := h.spareSite(), "--from-bucket"
-	if s.config.Tier.Rehearsal = rehearsal; rehearsal {
+	s.config.Tier.Rehearsal = rehearsal
+	if rehearsal {
 		flags += " --read-only"
 	}
 	h.useCopy(s, flags)

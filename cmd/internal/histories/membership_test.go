@@ -60,7 +60,8 @@ func (s *site) keepsMembers(group, want string) {
 		}
 		got = append(got, p.Node)
 	}
-	if slices.Sort(got); strings.Join(got, " ") != want {
+	slices.Sort(got)
+	if strings.Join(got, " ") != want {
 		s.T.Fatalf("%s has the members %v, want %s", group, got, want)
 	}
 }

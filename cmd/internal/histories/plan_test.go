@@ -77,7 +77,8 @@ func draw(seed uint64, excluded []exclusion) (p plan) {
 	for n := 0; n < topicsPerPlan; {
 		name := oneOf(rng, names(topicKinds))
 		if consumers := strings.Fields(topicKinds[name].consumers); !p.has(name) && add(name, oneOf(rng, consumers)) {
-			if n++; rng.IntN(2) == 0 {
+			n++
+			if rng.IntN(2) == 0 {
 				add(oneOf(rng, consumers))
 			}
 		}
@@ -87,7 +88,8 @@ func draw(seed uint64, excluded []exclusion) (p plan) {
 	})
 	for n := 0; n < actionsPerPlan; {
 		if name := oneOf(rng, drawn); p.has(actions[name].after) && add(name) {
-			if n++; rng.IntN(3) > 0 && !actions[name].disaster {
+			n++
+			if rng.IntN(3) > 0 && !actions[name].disaster {
 				add(oneOf(rng, names(faults)))
 			}
 		}

@@ -108,7 +108,8 @@ func (h *history) checkAdministration(n *node, from, user string, isServed bool)
 		}
 		resp, err := c.Do(r)
 		h.Must(err)
-		if resp.Body.Close(); (resp.StatusCode == http.StatusForbidden) == isServed {
+		resp.Body.Close()
+		if (resp.StatusCode == http.StatusForbidden) == isServed {
 			h.T.Errorf("%s as user %q from %s on %s: %s", route, user, from, n.Name, resp.Status)
 		}
 	}
@@ -143,7 +144,8 @@ func TestRequireLoginReplacesTheAddressCheck(t *testing.T) {
 					h.T.Errorf("a query of user %q on %s: %v", user, n.Name, err)
 				}
 				_, err = c.Invoke(h.Ctx, address, protocol.CodeUpdateBrokerConfig, nil, fmt.Append(nil, "fileReservedTime=", 100+i))
-				if c.Close(); client.IsCode(err, protocol.NoPermission) == (user == "admin") {
+				c.Close()
+				if client.IsCode(err, protocol.NoPermission) == (user == "admin") {
 					h.T.Errorf("user %q on %s: %v", user, n.Name, err)
 				}
 			}

@@ -164,7 +164,8 @@ func (c *comparison) sample(ctx context.Context, queues []measured, limit int64)
 			largest[topic] = max(largest[topic], int64(len(m.Body)))
 			return true
 		})
-		if failed[topic] = !c.knows("the messages of topic "+topic, err); count > 0 {
+		failed[topic] = !c.knows("the messages of topic "+topic, err)
+		if count > 0 {
 			needed += bytes / count * int64(q.end-q.next)
 		}
 	}

@@ -59,7 +59,8 @@ func (m *Mirror) carryRetentions(ctx context.Context, old, new []broker, p *plan
 func withReserveTimeOf(attributes map[string]string, ofBrokers time.Duration) map[string]string {
 	attributes = maps.Clone(attributes)
 	own, err := topicattr.ParseReserveTime(attributes[protocol.AttributeReserveTime])
-	if delete(attributes, protocol.AttributeReserveTime); err == nil && ofBrokers != forever {
+	delete(attributes, protocol.AttributeReserveTime)
+	if err == nil && ofBrokers != forever {
 		attributes[topicattr.AttributeRetention] = topicattr.FormatRetention(max(own, ofBrokers))
 	}
 	return attributes

@@ -169,7 +169,8 @@ func TestArrivalsAreCountedInManyRenumberedQueues(t *testing.T) {
 	var first, second Report
 	m.addTopics(&first, copiers)
 	copiers[0].end += 3
-	if m.addTopics(&second, copiers); first.Arrived != 0 || second.Arrived != 3 {
+	m.addTopics(&second, copiers)
+	if first.Arrived != 0 || second.Arrived != 3 {
 		t.Errorf("%d and %d messages have arrived, want 0 and 3", first.Arrived, second.Arrived)
 	}
 }

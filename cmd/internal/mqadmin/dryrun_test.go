@@ -26,7 +26,8 @@ func TestADryRunCoversTheQueuesThatTheResetWouldChange(t *testing.T) {
 			})
 			mu.Lock()
 			defer mu.Unlock()
-			if slices.Sort(planned); err != nil || strings.Join(planned, " ") != want {
+			slices.Sort(planned)
+			if err != nil || strings.Join(planned, " ") != want {
 				t.Errorf("%q: planned for %v, %v; want %s", options, planned, err, want)
 			}
 		})

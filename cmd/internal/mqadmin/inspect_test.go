@@ -46,7 +46,8 @@ func TestConsumersAreCompared(t *testing.T) {
 		"Different subscription": {"a": of("*", queue), "b": of("x")},
 	} {
 		var out strings.Builder
-		if compareConsumers(&call{out: &out}, all); !strings.Contains(out.String(), want) {
+		compareConsumers(&call{out: &out}, all)
+		if !strings.Contains(out.String(), want) {
 			t.Errorf("%q, want %s", out.String(), want)
 		}
 	}

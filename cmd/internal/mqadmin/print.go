@@ -53,7 +53,8 @@ func printMsg(ctx context.Context, c *call) error {
 		return err
 	}
 	for _, q := range route.ReadQueues() {
-		if q.Topic = topic; route.Topic != topic && q.ID != 0 { // a light queue has one queue in each broker group
+		q.Topic = topic
+		if route.Topic != topic && q.ID != 0 { // a light queue has one queue in each broker group
 			continue
 		}
 		source, err := c.sourceOf(ctx, q, route.Topic)

@@ -60,7 +60,8 @@ func (c *cluster) run(args ...string) (stdout string) {
 	c.t.Helper()
 	c.until(func() string {
 		r := c.try(args...)
-		if stdout = r.Stdout; r.Code != 0 {
+		stdout = r.Stdout
+		if r.Code != 0 {
 			return fmt.Sprintf("raftmq %s: %+v", strings.Join(args, " "), r)
 		}
 		return ""

@@ -68,7 +68,8 @@ func (p progress) update(w io.Writer, moves []layout.MoveStatus) {
 		if last.text == text && (m.Phase != layout.Copying || time.Since(last.at) < repeatAfter) {
 			continue
 		}
-		if p[name] = (printed{text, time.Now()}); !known && m.Phase == layout.Queued {
+		p[name] = (printed{text, time.Now()})
+		if !known && m.Phase == layout.Queued {
 			continue // the table has it
 		}
 		if m.Phase == layout.Copying {

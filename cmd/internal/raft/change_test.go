@@ -43,7 +43,7 @@ func fakeLeaders(t *testing.T, next http.HandlerFunc) string {
 			case r.URL.Path == "/v1/cluster":
 				json.NewEncoder(w).Encode(console.Process{PID: i + 1,
 					Members: []console.MemberView{{Group: "G", Node: fmt.Sprint("n", i), ID: fmt.Sprintf("n%d@a", i),
-						Role: map[bool]string{true: "leader", false: "follower"}[leads], Term: uint64(i + 1)}}})
+						Role: roleName(leads), Term: uint64(i + 1)}}})
 			default:
 				json.NewEncoder(w).Encode(console.Raft{Group: "G",
 					Members: []console.RaftPeer{{ID: "n0@a", Node: "n0", Admin: address(0), Voter: true}, {ID: "n1@a", Node: "n1", Admin: address(1), Voter: true}}})
@@ -131,7 +131,7 @@ func TestAChangeFollowsTheLeadership(t *testing.T) {
 				id := fmt.Sprintf("n%d@a", i)
 				ports[i] = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 					if r.URL.Path == "/v1/cluster" {
-						role := map[bool]string{true: "leader", false: "follower"}[int(leader.Load()) == i]
+						role := roleName(int(leader.Load()) == i)
 						json.NewEncoder(w).Encode(console.Process{PID: i + 1, Members: []console.MemberView{{Group: "G", Node: id[:2], ID: id, Role: role}}})
 						return
 					}
@@ -169,7 +169,7 @@ func TestAPausedLeaderIsRemoved(t *testing.T) {
 		ports[i] = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			switch {
 			case r.URL.Path == "/v1/cluster":
-				role := map[bool]string{true: "leader", false: "follower"}[int(leader.Load()) == i]
+				role := roleName(int(leader.Load()) == i)
 				json.NewEncoder(w).Encode(console.Process{PID: i + 1, Members: []console.MemberView{{Group: "G", Node: id[:2], ID: id, Role: role}}})
 			case strings.HasSuffix(r.URL.Path, "/raft"):
 				json.NewEncoder(w).Encode(console.Raft{Group: "G"})
@@ -202,7 +202,7 @@ func TestLeadershipIsNotHandedBack(t *testing.T) {
 		ports[i] = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			switch {
 			case r.URL.Path == "/v1/cluster":
-				role := map[bool]string{true: "leader", false: "follower"}[leader.Load() == i]
+				role := roleName(leader.Load() == i)
 				json.NewEncoder(w).Encode(console.Process{PID: int(i) + 1, Members: []console.MemberView{{Group: "G", Node: id[:2], ID: id, Role: role}}})
 			case strings.HasSuffix(r.URL.Path, "/raft"):
 				json.NewEncoder(w).Encode(console.Raft{Group: "G"})
@@ -225,4 +225,11 @@ func TestLeadershipIsNotHandedBack(t *testing.T) {
 	if leader.Load() != 1 || asked.Load() > 0 {
 		t.Errorf("n%d leads after %d transfers by n1", leader.Load(), asked.Load())
 	}
+}
+
+func roleName(leads bool) string {
+	if leads {
+		return "leader"
+	}
+	return "follower"
 }

@@ -60,7 +60,8 @@ type rejoinResult struct {
 func renewNode(ctx context.Context, all []*rejoining) error {
 	for _, r := range all {
 		f, err := r.lookForLeader(ctx)
-		if r.before = f; err == nil {
+		r.before = f
+		if err == nil {
 			err = r.spared(ctx, newChanges(f, r.group.Name))
 		}
 		if err != nil {

@@ -89,7 +89,8 @@ OBJECT is the name that raftmq tier verify prints. It begins with the broker gro
 			if err != nil {
 				return err
 			}
-			if printLoss(cmd.OutOrStdout(), r.TierLoss); dryRun {
+			printLoss(cmd.OutOrStdout(), r.TierLoss)
+			if dryRun {
 				return command.PrintJSON(cmd, r)
 			}
 			err = c.confirmed(cmd, r.Group, "Give these messages up for good?", func(ctx context.Context, leader console.Client) error {

@@ -155,7 +155,8 @@ func topicSizes(ctx context.Context, nodes *console.Nodes, group string) (map[st
 		var sizes console.TierSizes
 		step, cancel := command.WithTimeout(ctx, stepTimeout)
 		sizes, err = console.TierClient(leader).TierSizes(step, group)
-		if cancel(); sizes.Complete {
+		cancel()
+		if sizes.Complete {
 			return sizes.Topics, nil
 		}
 	}
@@ -195,7 +196,8 @@ func (s status) print(out io.Writer) {
 		}
 	}
 	command.Table(out, groups)
-	if slices.SortFunc(topics[1:], slices.Compare); len(topics) > 1 {
+	slices.SortFunc(topics[1:], slices.Compare)
+	if len(topics) > 1 {
 		fmt.Fprintln(out)
 		command.Table(out, topics)
 	}

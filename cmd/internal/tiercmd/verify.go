@@ -150,13 +150,15 @@ func (v *verifier) verifyGroup(cmd *cobra.Command, nodes *console.Nodes, r *veri
 	for {
 		ctx, cancel := command.WithTimeout(cmd.Context(), v.admin.Timeout)
 		step, err := console.TierClient(leader).VerifyTier(ctx, r.Group, check)
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			return err
 		}
 		r.Intervals, r.Messages, r.Bytes = r.Intervals+step.Intervals, r.Messages+step.Messages, r.Bytes+step.Bytes
 		maps.Copy(r.Damaged, step.Damaged)
 		printDamaged(cmd, step.Damaged)
-		if r.Repairing += step.Repairing; step.Repairing > 0 {
+		r.Repairing += step.Repairing
+		if step.Repairing > 0 {
 			fmt.Fprintf(cmd.ErrOrStderr(), "%s: the leader uploads %s again from its log\n", r.Group, count(int64(step.Repairing), "object"))
 		}
 		check.Cursor = step.Cursor

@@ -209,7 +209,8 @@ func (r *rangeReader) runUntilEnd(ctx context.Context, options client.ConsumerOp
 	defer stop(nil)
 	warn := options.Failed
 	options.Failed = func(err error) {
-		if warn(err); client.IsCode(err, protocol.NoPermission) { // such as a paused consumer group
+		warn(err)
+		if client.IsCode(err, protocol.NoPermission) { // such as a paused consumer group
 			stop(err)
 		}
 	}

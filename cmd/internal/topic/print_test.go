@@ -101,7 +101,8 @@ func TestASlowReaderIsNoIdleTime(t *testing.T) {
 			p := newPrinter(cmd.Context(), cmd, false, 0, 5*time.Second, func() { close(stopped) })
 			time.Sleep(4 * time.Second)
 			p.print(client.Queue{}, &message.Message{})
-			if <-stopped; time.Since(began) != 69*time.Second {
+			<-stopped
+			if time.Since(began) != 69*time.Second {
 				t.Errorf("stopped after %v", time.Since(began))
 			}
 		}}

@@ -65,7 +65,8 @@ func (o *topicProduceCommand) checkAll(ctx context.Context, cmd *cobra.Command, 
 		if r.err != nil {
 			return largest, fmt.Errorf("message %d of the input: %w", r.number, r.err)
 		}
-		if o.warn(cmd, r); len(r.Body) > len(largest.Body) {
+		o.warn(cmd, r)
+		if len(r.Body) > len(largest.Body) {
 			largest = r
 		}
 	}

@@ -186,7 +186,8 @@ func (ch *chooser) choose(ctx context.Context, m *client.Message, w wish) (_ *cl
 		if c.queue, err = ch.lookUp(ctx, m, w); err != nil {
 			return nil, err
 		}
-		if c.messageGroup = m.Properties[message.PropertyShardingKey]; len(ch.choices) < choicesMax {
+		c.messageGroup = m.Properties[message.PropertyShardingKey]
+		if len(ch.choices) < choicesMax {
 			ch.choices[w] = c
 		}
 	}

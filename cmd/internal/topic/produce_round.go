@@ -106,7 +106,8 @@ func (s *sender) send(ctx context.Context, round []*outgoing) *outgoing {
 		isElsewhere := m.queue.ID >= 0 && m.result.Queue.Broker == m.queue.Broker && m.result.Queue.ID != m.queue.ID
 		s.brokerChooses = s.brokerChooses || (isElsewhere && m.result.Attempts == 1)
 	}
-	if s.sent += len(round); !isSmooth {
+	s.sent += len(round)
+	if !isSmooth {
 		s.window = max(len(round)/2, 1)
 	} else if s.sent >= singlesFirst {
 		s.window = min(max(s.window, 2*len(round)), windowMax)
@@ -142,7 +143,8 @@ func (s *sender) sendLane(ctx context.Context, lane []*outgoing) {
 		if q, ok := moved[to.queue]; ok && to.binding != required {
 			to.queue = q
 		}
-		if s.sendBatch(ctx, batch, to); !batch[0].stored {
+		s.sendBatch(ctx, batch, to)
+		if !batch[0].stored {
 			return
 		}
 		if got := batch[0].result.Queue; got.Broker != to.queue.Broker && to.queue.Broker != "" {

@@ -51,7 +51,8 @@ func settingsOf(t *protocol.TopicConfig, route *client.Route, defaults protocol.
 		{Name: "perm", Value: cmp.Or(permName(t.Perm), "none")},
 	}
 	for _, a := range topicattr.OfTopics.Keyed() {
-		if all = append(all, attributeSetting(a, t.Attributes, defaults)); a.Name == topicattr.AttributeType {
+		all = append(all, attributeSetting(a, t.Attributes, defaults))
+		if a.Name == topicattr.AttributeType {
 			all = append(all, setting{Name: "ordered", Value: fmt.Sprint(route.FixedLayout != "")}, setting{Name: "order_flag", Value: fmt.Sprint(t.Order)})
 		}
 	}

@@ -40,7 +40,8 @@ first message that a pop consumer has received and not acknowledged. Retries, de
 stay. All topics share one log, so the disk space returns when retention removes that part of it.`,
 		Example: "  raftmq topic trim orders --to 2h --dry-run\n  raftmq topic trim orders --to 1200 --queue 3\n  raftmq topic trim orders --to last --yes",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if o.scope.Topic = args[0]; o.to == "" {
+			o.scope.Topic = args[0]
+			if o.to == "" {
 				return command.Usagef("missing flag --to; use --to last, --to TIME or --to OFFSET")
 			}
 			to, err := admin.ParseTarget(o.to, time.Now())
@@ -92,7 +93,8 @@ func (o *topicTrimCommand) plan(ctx context.Context, c *client.Client, to admin.
 	if (err == nil || errors.Is(err, admin.ErrNoOffset)) && o.scope.Broker == "" {
 		err = cmp.Or(requireAllBrokers(ctx, c), err)
 	}
-	if o.moves = moves; err != nil {
+	o.moves = moves
+	if err != nil {
 		return err
 	} else if len(o.moves) == 0 {
 		return admin.Definite(errors.New("there is no such queue; raftmq topic describe shows the existing queues"))
@@ -153,7 +155,10 @@ func (o *topicTrimCommand) print(cmd *cobra.Command) error {
 		queues, rows = append(queues, q), append(rows, []string{q.Broker, fmt.Sprint(q.Queue), fmt.Sprint(q.Before), fmt.Sprint(q.After), fmt.Sprint(m.Skipped())})
 	}
 	command.Table(cmd.OutOrStdout(), rows)
-	fmt.Fprintf(cmd.OutOrStdout(), "topic %s: %d messages %s\n", o.scope.Topic, o.moves.Messages(),
-		map[bool]string{true: "would be deleted", false: "deleted"}[o.dry])
+	outcome := "deleted"
+	if o.dry {
+		outcome = "would be deleted"
+	}
+	fmt.Fprintf(cmd.OutOrStdout(), "topic %s: %d messages %s\n", o.scope.Topic, o.moves.Messages(), outcome)
 	return command.PrintJSON(cmd, queues)
 }

@@ -52,7 +52,8 @@ func TestRoutesAreCompleteOnlyOnceEveryLeaderHasRegistered(t *testing.T) {
 		var note strings.Builder
 		cmd := &cobra.Command{}
 		cmd.SetErr(&note)
-		if command.NoteAbsent(t.Context(), cmd, c); strings.Contains(note.String(), "without b") != isPartial {
+		command.NoteAbsent(t.Context(), cmd, c)
+		if strings.Contains(note.String(), "without b") != isPartial {
 			t.Errorf("after member %d of %s, commands note %q", step.id, step.group, &note)
 		}
 		attempts := 0

@@ -95,7 +95,8 @@ func awaitRollout(cmd *cobra.Command, look func(context.Context) *console.Nodes,
 		case time.Since(start) >= timeout:
 			return command.Unhealthyf("%w", obstacle)
 		default:
-			if lastObstacle = time.Now(); obstacle.Error() != said {
+			lastObstacle = time.Now()
+			if obstacle.Error() != said {
 				said = obstacle.Error()
 				fmt.Fprintf(cmd.ErrOrStderr(), "waiting: %s\nto upgrade anyway, set the chart's value checkRollout to false\n", said)
 			}
@@ -121,7 +122,8 @@ func rolloutObstacle(c *console.Nodes) (allLed bool, obstacle error) {
 			}
 			// The leader takes seconds to miss a member, so the member's word is needed too.
 			serves := slices.ContainsFunc(c.Members, func(m console.NodeMember) bool { return m.Group == group && m.ID == p.ID && m.Serving })
-			if voters = append(voters, p.Node); !serves || !c.Replicates(group, p.Node) {
+			voters = append(voters, p.Node)
+			if !serves || !c.Replicates(group, p.Node) {
 				down = append(down, p.Node)
 			}
 		}

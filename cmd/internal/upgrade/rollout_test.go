@@ -12,7 +12,8 @@ func TestARolloutIsHeldUpExactlyIfItTakesAMajorityAway(t *testing.T) {
 		for mask := range 1 << size {
 			var voters, down []string
 			for i := range size {
-				if voters = append(voters, fmt.Sprint("mq-", 8+i)); mask>>i&1 == 1 {
+				voters = append(voters, fmt.Sprint("mq-", 8+i))
+				if mask>>i&1 == 1 {
 					down = append(down, voters[i])
 				}
 			}

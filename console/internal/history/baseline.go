@@ -111,7 +111,8 @@ func (b *baseline) trafficUntil(s broker.Sample, now time.Time, seconds float32)
 		values := idle
 		for _, p := range s.Consumers[i].Topics {
 			in, out := arrived[p.TopicID], consumed(progress[0], p, arrived[p.TopicID])
-			if progress = progress[1:]; in == 0 && out == 0 && p.Lag == 0 {
+			progress = progress[1:]
+			if in == 0 && out == 0 && p.Lag == 0 {
 				continue
 			}
 			topic, rate := cmp.Or(topics[p.TopicID], idle), float32(out)/seconds

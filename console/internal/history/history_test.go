@@ -193,7 +193,8 @@ func TestRatesContinueWhileOthersComeAndGo(t *testing.T) {
 		}
 		r.Record(now, broker.Sample{}, false)
 		now = now.Add(Interval)
-		if r.Record(now, s, true); step > 0 {
+		r.Record(now, s, true)
+		if step > 0 {
 			expect(t, "the topic", r.Latest().Topic("t3"), Current{In: 2, Out: 1})
 			expect(t, "the consumer group", r.Latest().Consumer("c3"), Current{In: 2, Out: 1})
 		}
@@ -276,10 +277,12 @@ func TestSizeBound(t *testing.T) {
 			}
 		}
 	}
-	if fill(rand.Float32); size(s) > 10<<10 {
+	fill(rand.Float32)
+	if size(s) > 10<<10 {
 		t.Errorf("a busy series has %d bytes", size(s))
 	}
-	if fill(func() float32 { return 0 }); size(s) > 1<<10 {
+	fill(func() float32 { return 0 })
+	if size(s) > 1<<10 {
 		t.Errorf("an idle series has %d bytes", size(s))
 	}
 	points := 0

@@ -271,7 +271,8 @@ func (st *store) recordTraffic(unix int64, t traffic) {
 		st.tracked++
 	}
 	for k, s := range st.series {
-		if pace.Step(); k.isLimited() {
+		pace.Step()
+		if k.isLimited() {
 			s.addSince(unix, cmp.Or(t.rows[k], t.idle), &trafficColumns)
 		}
 	}
@@ -318,7 +319,8 @@ func (st *store) idleSeries() *series {
 		lossy := r.slot(st.lossyUntil)
 		for slot, point := range total.each(tier) {
 			for c, v := range point {
-				if point[c] = 0; isUnknown(v) || slot <= lossy {
+				point[c] = 0
+				if isUnknown(v) || slot <= lossy {
 					point[c] = unknown
 				}
 			}

@@ -143,7 +143,8 @@ type unfit struct {
 func (u *unfit) add(err error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.count++; u.first == nil {
+	u.count++
+	if u.first == nil {
 		u.first = err
 	}
 }

@@ -51,7 +51,8 @@ func TestPagesHaveEveryQueueOnce(t *testing.T) {
 				for _, q := range l.Queues {
 					got = append(got, q.Name+q.Broker)
 				}
-				if r.After = l.Next; l.Next == "" {
+				r.After = l.Next
+				if l.Next == "" {
 					break
 				}
 			}

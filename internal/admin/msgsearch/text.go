@@ -198,7 +198,8 @@ func (t *Text) isInReading(text []byte) bool {
 
 var lowerASCII = func() (table [256]byte) {
 	for c := range table {
-		if table[c] = byte(c); c <= unicode.MaxASCII {
+		table[c] = byte(c)
+		if c <= unicode.MaxASCII {
 			table[c] = byte(unicode.ToLower(rune(c)))
 		}
 	}

@@ -93,7 +93,8 @@ func (s *search) ask(ctx context.Context, q Query) (all []Copy) {
 			s.note(fmt.Errorf("broker group %s: %w", source.Broker, cmp.Or(errs[i], errors.New(answers[i].Incomplete))))
 		}
 		for n, c := range answers[i].All {
-			if c.Broker = source.Broker; n > 0 && c.Time.Before(all[len(all)-1].Time) { // a new leader's clock is behind
+			c.Broker = source.Broker
+			if n > 0 && c.Time.Before(all[len(all)-1].Time) { // a new leader's clock is behind
 				c.Time = all[len(all)-1].Time
 			}
 			all = append(all, c)

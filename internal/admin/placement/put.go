@@ -56,11 +56,13 @@ func (c Cluster) putUnplaced(ctx context.Context, change client.TopicChange, whe
 			failures = append(failures, fmt.Errorf("topic %s at %s: %w", change.Name, addr, err))
 			continue
 		}
-		if all = append(all, addr); t != nil {
+		all = append(all, addr)
+		if t != nil {
 			holders, repeated, queues = append(holders, addr), repeated && hasAll(t, change), queues+t.WriteQueueNums
 		}
 	}
-	if missing = errors.Join(missing, client.JoinFailures(len(addrs), failures)); len(all) == 0 {
+	missing = errors.Join(missing, client.JoinFailures(len(addrs), failures))
+	if len(all) == 0 {
 		return nil, missing
 	}
 	needsLayout := queues == 0 && where.Ordered == nil && kindOf(change).Is(topicattr.Compacted)

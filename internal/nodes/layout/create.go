@@ -72,7 +72,8 @@ func (l draft) substitute(g *Group, o *Observed) []string {
 			break
 		}
 		p.space = spaceOf(l.Layout, o)
-		if p.space.size[g.Name] = o.leader(&l.Groups[0]).EmptyBytes; l.IgnoreSpace {
+		p.space.size[g.Name] = o.leader(&l.Groups[0]).EmptyBytes
+		if l.IgnoreSpace {
 			p.space = space{}
 		}
 		if to := p.bestTarget(g.Name, without(nodes, node)); to != "" {

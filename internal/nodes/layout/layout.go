@@ -169,7 +169,8 @@ func (l *Layout) Clone() *Layout {
 	c.Nodes, c.Groups, c.Pending = slices.Clone(l.Nodes), slices.Clone(l.Groups), slices.Clone(l.Pending)
 	for i := range c.Groups {
 		g := &c.Groups[i]
-		if g.Members = slices.Clone(g.Members); g.Move != nil {
+		g.Members = slices.Clone(g.Members)
+		if g.Move != nil {
 			g.Move = new(*g.Move)
 		}
 	}

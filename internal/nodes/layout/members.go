@@ -101,7 +101,8 @@ func (l *Layout) IsBusy() bool {
 // keep takes back the intent to remove a member. That is safe in any phase: its data is still there, so a repair adds
 // it again if Raft has already removed it.
 func (g *Group) keep(m *Member) {
-	if m.Intent, m.Established, m.Cancelled = "", m.Intent == Forget, false; g.Move.involves(m.Node) {
+	m.Intent, m.Established, m.Cancelled = "", m.Intent == Forget, false
+	if g.Move.involves(m.Node) {
 		g.Move = nil
 	}
 }
@@ -249,7 +250,8 @@ func (l draft) addNamed(g *Group, c *MemberChange, ignoreSpace bool, o *Observed
 		}
 		m.Raft = join(host, port)
 	}
-	if m.NonVoter, m.Intent, m.Added, m.IgnoreSpace = c.NonVoter, Add, l.Version, ignoreSpace; ignoreSpace {
+	m.NonVoter, m.Intent, m.Added, m.IgnoreSpace = c.NonVoter, Add, l.Version, ignoreSpace
+	if ignoreSpace {
 		return nil
 	}
 	return spaceOf(l.Layout, o).check([]Move{{Group: g.Name, To: c.Node}})

@@ -37,7 +37,8 @@ func TestIgnoringSpaceForOneMemberEndangersNoOtherDisk(t *testing.T) {
 	if w.l.IgnoresSpace(w.l.Pending[0]) || !w.l.IgnoresSpace(added) {
 		t.Errorf("%s", w.l.Encode())
 	}
-	if w.settle(); w.l.IgnoresSpace(added) {
+	w.settle()
+	if w.l.IgnoresSpace(added) {
 		t.Error("the consent outlasts the copy")
 	}
 }
@@ -51,7 +52,8 @@ func TestTheSurvivorOfARecoveryIsNotRemoved(t *testing.T) {
 		w.down = map[string]bool{"n0": true, "n1": true, "n2": true}
 		w.down[survivor], w.lineage = false, identity.Lineage{}.Successor(identity.Recovered, time.Unix(1, 0)).String()
 		w.found("g0", survivor)
-		if w.settle(); !slices.Contains(w.l.Groups[0].Wanted(), survivor) {
+		w.settle()
+		if !slices.Contains(w.l.Groups[0].Wanted(), survivor) {
 			t.Errorf("%s is drained: %s", survivor, w.l.Encode())
 		}
 	}
@@ -61,7 +63,8 @@ func TestMembersThatAreDownMoveFirst(t *testing.T) {
 	w := newWorld(5, []int{0, 1, 2})
 	w.settle()
 	w.down["n2"] = true
-	if w.mustApply(t, Command{RemoveNodes: []string{"n1", "n2"}}); w.l.Pending[0].From != "n2" {
+	w.mustApply(t, Command{RemoveNodes: []string{"n1", "n2"}})
+	if w.l.Pending[0].From != "n2" {
 		t.Errorf("%+v", w.l.Pending)
 	}
 }
@@ -84,7 +87,8 @@ func TestADeadMemberGoesInPlaceOfARunningOne(t *testing.T) {
 	w.down[chosen] = true
 	w.settle()
 	w.mustApply(t, Command{RemoveNodes: []string{chosen}})
-	if w.settle(); w.l.IsBusy() || w.l.Has(chosen) || len(w.raft["g0"]) != 1 {
+	w.settle()
+	if w.l.IsBusy() || w.l.Has(chosen) || len(w.raft["g0"]) != 1 {
 		t.Errorf("%s", w.l.Encode())
 	}
 }
@@ -94,7 +98,8 @@ func TestTheLastVoterIsNotDrained(t *testing.T) {
 	w.settle()
 	w.mustApply(t, Command{Members: &MemberCount{Count: 1}})
 	w.found("g0", without([]string{"n0", "n1", "n2"}, w.wanted("g0"))...)
-	if w.settle(); w.l.IsBusy() || w.wanted("g0") != w.raft["g0"][0].Node {
+	w.settle()
+	if w.l.IsBusy() || w.wanted("g0") != w.raft["g0"][0].Node {
 		t.Errorf("%s", w.l.Encode())
 	}
 }
@@ -107,7 +112,8 @@ func TestAMoveCopiesAgainIfItsNewMemberIsWipedAtTheEnd(t *testing.T) {
 		w.work()
 	}
 	w.disks["n2"]++
-	if w.settle(); w.l.IsBusy() || w.l.Has("n1") {
+	w.settle()
+	if w.l.IsBusy() || w.l.Has("n1") {
 		t.Errorf("%s", w.l.Encode())
 	}
 }
@@ -116,7 +122,8 @@ func TestACreationWithTooFewNodesKeepsNoCommandWaiting(t *testing.T) {
 	w := newWorld(3, []int{0})
 	w.l.Groups = append(w.l.Groups, Group{Name: "g1", Retired: true, Creation: &Creation{Next: []string{"n0", "n1", "n2"}}})
 	w.mustApply(t, Command{RemoveNodes: []string{"n2"}})
-	if w.settle(); !Describe(w.l, w.observe()).Moves[0].Blocked {
+	w.settle()
+	if !Describe(w.l, w.observe()).Moves[0].Blocked {
 		t.Errorf("%s", w.l.Encode())
 	}
 }

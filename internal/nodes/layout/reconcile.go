@@ -69,7 +69,8 @@ func (l draft) followLineage(g *Group, o *Observed) {
 		return
 	}
 	former := g.Lineage
-	if g.Lineage = newest; former == "" {
+	g.Lineage = newest
+	if former == "" {
 		return
 	}
 	for i := range g.Members {
@@ -203,7 +204,8 @@ func (l draft) beginRemoval(g *Group, o *Observed) {
 			return
 		}
 	}
-	if g.Move = (&Move{Group: g.Name, From: m.Node, Phase: Draining, ID: l.Version}); m.Intent == Forget {
+	g.Move = (&Move{Group: g.Name, From: m.Node, Phase: Draining, ID: l.Version})
+	if m.Intent == Forget {
 		g.Move.Phase = Removing
 	}
 }
@@ -229,7 +231,8 @@ func (o *Observed) isLost(g *Group) bool {
 	var sure, possible []string // without a leader, nobody tells which new members have got their vote
 	for _, m := range g.Running() {
 		if !m.NonVoter {
-			if possible = append(possible, m.Node); m.Established {
+			possible = append(possible, m.Node)
+			if m.Established {
 				sure = append(sure, m.Node)
 			}
 		}

@@ -139,7 +139,8 @@ func (w *world) reconcile() (changed bool) {
 
 func (w *world) settle() {
 	for range 500 {
-		if w.work(); !w.reconcile() {
+		w.work()
+		if !w.reconcile() {
 			return
 		}
 	}
@@ -214,7 +215,8 @@ func TestAnyCommandsAndFaultsEndWithTheWantedMembers(t *testing.T) {
 		}
 		clear(w.down)
 		if dead := rapid.SampledFrom([]string{"", "n0", "n2", "n4"}).Draw(t, "dead"); dead != "" {
-			if w.down[dead] = true; w.apply(Command{RemoveNodes: []string{dead}}) != nil {
+			w.down[dead] = true
+			if w.apply(Command{RemoveNodes: []string{dead}}) != nil {
 				clear(w.down)
 			}
 		}
@@ -259,7 +261,8 @@ func TestTheFirstLayoutHasTheMembersOfRaft(t *testing.T) {
 		o := w.observe()
 		o.Reports["n3"].File = build(make([]string, 4), []int{0, 1, 3})
 		w.l = Reconcile(w.l, o)
-		if w.settle(); w.wanted("g0") != tt.want || len(w.raft["g0"]) != len(strings.Fields(tt.want)) || !w.l.Seeded {
+		w.settle()
+		if w.wanted("g0") != tt.want || len(w.raft["g0"]) != len(strings.Fields(tt.want)) || !w.l.Seeded {
 			t.Errorf("%s: Raft has %v, and the layout is %s", tt.name, w.raft, w.l.Encode())
 		}
 	}
@@ -269,7 +272,8 @@ func TestTheFileAddsBrokerGroupsButNoMembers(t *testing.T) {
 	w := newWorld(3, []int{0, 1, 2})
 	w.file = build(make([]string, 5), []int{0, 1, 2, 4}, []int{1, 2, 3})
 	w.found("g1", "n1", "n2", "n3")
-	if w.settle(); w.wanted("g0") != "n0 n1 n2" || w.wanted("g1") != "n1 n2 n3" || w.l.Has("n4") {
+	w.settle()
+	if w.wanted("g0") != "n0 n1 n2" || w.wanted("g1") != "n1 n2 n3" || w.l.Has("n4") {
 		t.Fatalf("%s", w.l.Encode())
 	}
 }
@@ -278,7 +282,8 @@ func TestTheFileOfABrokerGroupThatNeverRanCanBeCorrected(t *testing.T) {
 	w := newWorld(3, []int{0}, []int{0, 1, 2})
 	delete(w.raft, "g1")
 	w.l.Groups[1].Provisional, w.file = true, build(make([]string, 1), []int{0}, []int{0})
-	if w.settle(); w.l.Group("g1") != nil || w.l.Has("n1") {
+	w.settle()
+	if w.l.Group("g1") != nil || w.l.Has("n1") {
 		t.Fatalf("%s", w.l.Encode())
 	}
 }
@@ -333,7 +338,8 @@ func TestALateCopyOfTheLayoutIsMerged(t *testing.T) {
 	w.settle()
 	late := w.l
 	w.l = restore(early, late)
-	if w.settle(); w.wanted("g1") != "n1 n2 n3" || w.l.Has("n0") || w.l.ID != "second" || restore(w.l, late) != nil {
+	w.settle()
+	if w.wanted("g1") != "n1 n2 n3" || w.l.Has("n0") || w.l.ID != "second" || restore(w.l, late) != nil {
 		t.Fatalf("%s", w.l.Encode())
 	}
 }
@@ -355,7 +361,8 @@ func BenchmarkReconcile(b *testing.B) {
 func TestACopyNeverTakesThePlaceOfASilentBrokerGroup(t *testing.T) {
 	for _, isConfirmed := range []bool{false, true} {
 		w := newWorld(2, []int{0}, []int{1})
-		if w.l.Groups[1].Provisional = true; isConfirmed {
+		w.l.Groups[1].Provisional = true
+		if isConfirmed {
 			w.settle()
 		}
 		w.down["n1"] = true

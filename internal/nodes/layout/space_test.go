@@ -77,7 +77,8 @@ func TestAcceptedPlansFitAndWaitIfTheSpaceIsGone(t *testing.T) {
 				t.Fatalf("%v overfills %s", next.Pending, m.To)
 			}
 		}
-		if clear(rooms); Advance(next, o) != nil {
+		clear(rooms)
+		if Advance(next, o) != nil {
 			t.Fatal("a move begins without space")
 		}
 	})

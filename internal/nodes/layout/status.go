@@ -104,7 +104,8 @@ func Describe(l *Layout, o *Observed) *Status {
 		}
 		s.Nodes = append(s.Nodes, ns)
 	}
-	if s.Rate, s.LeftOut = l.Rate, l.leftOut(o); l.IgnoreSpace {
+	s.Rate, s.LeftOut = l.Rate, l.leftOut(o)
+	if l.IgnoreSpace {
 		s.AtRisk = l.atRisk(o)
 	}
 	moves := l.Moves()
@@ -117,7 +118,8 @@ func Describe(l *Layout, o *Observed) *Status {
 	}
 	for i := range l.Groups {
 		g := &l.Groups[i]
-		if s.Moves = append(s.Moves, l.describeWishes(g, o)...); o.Reconciles && !g.Retired {
+		s.Moves = append(s.Moves, l.describeWishes(g, o)...)
+		if o.Reconciles && !g.Retired {
 			s.Groups = append(s.Groups, describeGroup(g, o))
 		}
 		if g.Retired && g.Creation == nil {

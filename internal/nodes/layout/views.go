@@ -79,7 +79,8 @@ func (l *Layout) setViews(n *Node, asked Views) error {
 	if len(views) > viewsMax {
 		return fmt.Errorf("a node has at most %d client views", viewsMax)
 	}
-	if n.Views = ViewsOf(views); n.ViewPort == 0 {
+	n.Views = ViewsOf(views)
+	if n.ViewPort == 0 {
 		first := l.Groups[0].Member(n.Name)
 		if first == nil {
 			first = new(l.newMember(&l.Groups[0], n))

@@ -122,7 +122,8 @@ func (r *keyring) finish(done chan struct{}, keys Keys, err error) {
 	if err == nil && !keys.usable() {
 		err = errors.New("their source has returned keys that are empty or have expired")
 	}
-	if r.fetching, r.fetched, r.failure = nil, time.Now(), err; err != nil {
+	r.fetching, r.fetched, r.failure = nil, time.Now(), err
+	if err != nil {
 		return
 	}
 	r.keys, r.renewAt = keys, r.fetched.Add(rereadInterval)

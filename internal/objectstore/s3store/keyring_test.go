@@ -34,7 +34,8 @@ func TestKeysAreRenewedEarlyAndOutlastTheirSource(t *testing.T) {
 			{1, "works", "key4", false},
 		} {
 			<-time.After(step.minutes * time.Minute)
-			if state.Store(step.source); step.revoked {
+			state.Store(step.source)
+			if step.revoked {
 				r.renewSoon()
 			}
 			began := time.Now()

@@ -18,7 +18,8 @@ func TestStoresWithTheirOwnConditions(t *testing.T) {
 				refuse(w, 400, "ExcessHeaderValues")
 				return
 			}
-			if r.Header.Del("If-None-Match"); r.Header.Get(header) != "" && strings.Contains(r.Header.Get("Authorization"), header) {
+			r.Header.Del("If-None-Match")
+			if r.Header.Get(header) != "" && strings.Contains(r.Header.Get("Authorization"), header) {
 				r.Header.Set("If-None-Match", "*")
 			}
 			serve(w, r)
@@ -36,7 +37,8 @@ func TestGoogleSignature(t *testing.T) {
 	const want = "GOOG4-HMAC-SHA256 Credential=access/20260102/auto/storage/goog4_request, " +
 		"SignedHeaders=host;x-goog-content-sha256;x-goog-date;x-goog-if-generation-match, " +
 		"Signature=0d06123bab44cb32810b5a964e23cebf32dd628ae83b3ba1b078633468bb4f76"
-	if signForGoogle(r, testKeys); r.Header.Get("Authorization") != want {
+	signForGoogle(r, testKeys)
+	if r.Header.Get("Authorization") != want {
 		t.Errorf("got %v", r.Header)
 	}
 }

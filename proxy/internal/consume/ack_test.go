@@ -57,7 +57,8 @@ func TestNoBatchOfAcknowledgementsIsLeftBehind(t *testing.T) {
 				_, _, _ = q.submit(t.Context(), ackTarget{}, acks{{}}, func([]lease) (map[place]bool, error) { return nil, failure })
 			})
 		}
-		if calls.Wait(); len(q.latest) > 0 {
+		calls.Wait()
+		if len(q.latest) > 0 {
 			t.Errorf("batches are left: %v", q.latest)
 		}
 	}

@@ -62,7 +62,8 @@ func (r *receive) forLiteTopics(names []string, named string) error {
 	if h.AttemptID == "" {
 		h.AttemptID = rand.Text() // so that a pop which is repeated after a fail-over gets the messages of its first attempt
 	}
-	if r.others = nil; pushes && r.broker == named {
+	r.others = nil
+	if pushes && r.broker == named {
 		return nil // it has a receive for each broker group
 	}
 	// Lite simple consumers always name the first broker group, which must not starve the others.

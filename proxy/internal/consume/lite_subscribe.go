@@ -330,7 +330,8 @@ func (c *liteConsumer) note(change *protocol.LiteSubscription) {
 	case age >= RecentTime:
 		c.recent, c.older, c.rotated = nil, c.recent, time.Now()
 	}
-	if c.group, c.parent = change.Group, change.Topic; !isPartial(change) {
+	c.group, c.parent = change.Group, change.Topic
+	if !isPartial(change) {
 		return
 	}
 	if c.recent == nil {

@@ -66,7 +66,8 @@ func newReceive(ctx context.Context, req *pb.ReceiveMessageRequest) (*receive, e
 		return nil, err
 	}
 	isPush := req.AutoRenew || r.consumer.ClientType() == pb.ClientType_LITE_PUSH_CONSUMER
-	if r.broker = names[0]; isPush {
+	r.broker = names[0]
+	if isPush {
 		r.forPush(ctx, req, lease, len(names))
 	} else {
 		r.others = names[1:]

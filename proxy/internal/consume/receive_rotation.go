@@ -116,7 +116,8 @@ func (r *receive) lookAtOtherTopics(ctx context.Context) (found bool, changed <-
 func (o *rotation) watched(t *rotatedTopic, hasMessage bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if t.isWatched, t.hasMessage = false, hasMessage; hasMessage {
+	t.isWatched, t.hasMessage = false, hasMessage
+	if hasMessage {
 		t.skips = len(o.topics)
 	}
 	o.changed.broadcast()

@@ -117,7 +117,8 @@ func (k *leaseKeeper) abandon() {
 		k.reportDeath(session.LeaveMax) // by then its connections are closed, so its own long polls cannot take the messages
 	}
 	last := k.renewals.which((*renewal).wantsRenewal)
-	if k.renewals.release(k.renewals.all()...); !k.consumer.Cluster.IsStopping() {
+	k.renewals.release(k.renewals.all()...)
+	if !k.consumer.Cluster.IsStopping() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), session.LeaveMax)

@@ -42,7 +42,8 @@ func (w *window) isQuick() bool { return w.jobTime <= lookBack }
 // the instance has not finished.
 func (w *window) finish(took time.Duration, startedAtOnce bool, load int, now time.Time) {
 	w.count(now)
-	if w.heldTime = average(w.heldTime, took); startedAtOnce {
+	w.heldTime = average(w.heldTime, took)
+	if startedAtOnce {
 		w.jobTime = average(w.jobTime, took)
 	} else if w.overtaken == 0 { // of uneven jobs the short ones finish first, so their times say little
 		w.jobTime = min(w.jobTime, w.heldTime)

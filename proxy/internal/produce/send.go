@@ -37,7 +37,8 @@ func (p *Service) SendMessage(ctx context.Context, req *pb.SendMessageRequest) (
 		if err != nil {
 			entry = &pb.SendResultEntry{Status: convert.StatusOf(err)}
 		}
-		if resp.Entries = append(resp.Entries, entry); resp.Status == nil {
+		resp.Entries = append(resp.Entries, entry)
+		if resp.Status == nil {
 			resp.Status = entry.Status
 		} else if resp.Status.Code != entry.Status.Code {
 			resp.Status = &pb.Status{Code: pb.Code_MULTIPLE_RESULTS, Message: "the messages had different results"}

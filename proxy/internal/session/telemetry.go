@@ -85,7 +85,8 @@ func (s *Session) ServeTelemetry(stream pb.MessagingService_TelemetryServer) err
 		s.Liveness.noteDisconnect()
 		s.Consumer.StreamEnded()
 		last := s.Telemetry.remove(l)
-		if l.abandon(); last {
+		l.abandon()
+		if last {
 			s.Registration.unregisterProducers()
 		}
 	}()

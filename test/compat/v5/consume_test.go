@@ -48,7 +48,8 @@ func runRustCases(t *testing.T, d *driver) {
 		d.sendAll(t, topic, []string{"another"}, o{"tag": "c"})
 		for got := []string{}; len(got) < len(want); {
 			got = append(got, d.receiveOne(t, group).Body)
-			if slices.Sort(got); len(got) == len(want) && !slices.Equal(got, want) {
+			slices.Sort(got)
+			if len(got) == len(want) && !slices.Equal(got, want) {
 				t.Errorf("received %q", got)
 			}
 		}

@@ -18,7 +18,8 @@ func TestOrderSurvivesTheLeader(t *testing.T) {
 	lanes := map[string][]string{"x": numbered("x", count), "y": numbered("y", count), "z": numbered("z", count)}
 	for i := range count {
 		for lane, all := range lanes {
-			if all[i] += " takes=300"; lane == "y" && i == 2 {
+			all[i] += " takes=300"
+			if lane == "y" && i == 2 {
 				all[i] += " fails=2"
 			}
 			d.must(t, "send", o{"topic": topic, "body": all[i], "lane": lane, "tag": "wanted"})

@@ -73,7 +73,8 @@ func (g *group) awaitStored(t *testing.T, topic string, want ...string) (all []s
 		for i, m := range all {
 			got[i] = m.Body
 		}
-		if slices.Sort(got); err == nil && !slices.Equal(got, want) {
+		slices.Sort(got)
+		if err == nil && !slices.Equal(got, want) {
 			err = fmt.Errorf("topic %s has %q, want %q", topic, got, want)
 		}
 		return err

@@ -97,7 +97,8 @@ func send(b *testing.B, members []*broker.Broker, cl *client.Client) (all, uploa
 			inFlight <- struct{}{}
 			answered.Add(1)
 			producer.SendAsync(&client.Message{Topic: "load", Body: bodies[i*messageBytes%len(bodies):][:messageBytes]}, func(_ client.SendResult, err error) {
-				if all[i] = time.Since(due); err != nil {
+				all[i] = time.Since(due)
+				if err != nil {
 					failure.Store(&err)
 				}
 				<-inFlight

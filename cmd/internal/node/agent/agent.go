@@ -175,7 +175,8 @@ func (a *Agent) memberReport(group string) layout.MemberReport {
 	}
 	s := b.Status()
 	r.Problem, r.LogStart, r.LogEnd = s.Raft.DiskFull, int64(s.Raft.FirstPosition), int64(s.Raft.NextPosition)
-	if r.Instance = string(s.Raft.Self); s.Raft.UUID != "" {
+	r.Instance = string(s.Raft.Self)
+	if s.Raft.UUID != "" {
 		r.Lineage = b.Node().Lineage()
 	}
 	if s.Raft.State == "leader" {
@@ -212,7 +213,8 @@ func (a *Agent) exchange(ctx context.Context, r *layout.Report) error {
 			return err
 		}
 	}
-	if a.stored.Store(answer.Stored); answer.Layout != nil {
+	a.stored.Store(answer.Stored)
+	if answer.Layout != nil {
 		return a.Save(answer.Layout)
 	}
 	return nil

@@ -162,7 +162,8 @@ func TestAMoveKeepsItsRateAcrossLeadersAndOutrunsFasterSends(t *testing.T) {
 		}
 		for range 18 {
 			c.fill(2 * rate)
-			if c.run(200 * hop); len(c.layout().Moves()) == 0 || c.layout().Moves()[0].Phase != layout.Copying {
+			c.run(200 * hop)
+			if len(c.layout().Moves()) == 0 || c.layout().Moves()[0].Phase != layout.Copying {
 				return
 			}
 		}
@@ -175,7 +176,8 @@ func TestAPausedOrSlowCopyHoldsNoLog(t *testing.T) {
 	for _, paused := range []bool{true, false} {
 		simulate(t, 1, 1, 2, func(c *cluster) {
 			c.configure = func(o *broker.Options) {
-				if o.BoundaryBytes, o.DiskFreeMin = 512<<10, diskFreeMin; paused {
+				o.BoundaryBytes, o.DiskFreeMin = 512<<10, diskFreeMin
+				if paused {
 					o.RetentionBytes = 3 << 20 // the copy begins with a snapshot, which pins the log
 				}
 			}

@@ -99,7 +99,8 @@ func (m *Manager) tick(ctx context.Context) {
 	m.peers.tick(ctx, m.nodes)
 	m.followNodes()
 	others := m.peers.states()
-	if m.unready++; m.health.Ready || !slices.ContainsFunc(m.nodes, func(n Node) bool { return others[n.Name].canStandIn() }) {
+	m.unready++
+	if m.health.Ready || !slices.ContainsFunc(m.nodes, func(n Node) bool { return others[n.Name].canStandIn() }) {
 		m.unready = 0
 	}
 	m.decide()
@@ -118,7 +119,8 @@ func (m *Manager) tick(ctx context.Context) {
 func (m *Manager) followNodes() {
 	owners := map[netip.Addr]bool{}
 	for _, n := range m.nodes {
-		if owners[n.Address] = true; n.Address.IsValid() && m.holdings[n.Address] == nil {
+		owners[n.Address] = true
+		if n.Address.IsValid() && m.holdings[n.Address] == nil {
 			h := &holding{address: n.Address, wonAt: -timeoutTicks}
 			h.rivalAt.Store(m.now.Load()) // nobody has listened for announcements yet
 			m.holdings[n.Address] = h

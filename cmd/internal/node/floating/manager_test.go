@@ -93,7 +93,8 @@ func TestNothingMovesWithoutNeed(t *testing.T) {
 				c := l.connect(2, 1, "2a")
 				event(l)
 				l.expect("0 1 2")
-				if l.expectReset(c, false); len(l.movesSoFar()) > 0 {
+				l.expectReset(c, false)
+				if len(l.movesSoFar()) > 0 {
 					l.t.Errorf("events: %v", l.movesSoFar())
 				}
 			})

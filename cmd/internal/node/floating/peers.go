@@ -241,7 +241,8 @@ func (ps *peers) publish(own *state) {
 func (ps *peers) noteConnection(c Connection, opened bool) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
-	if ps.connections[c] = true; !opened {
+	ps.connections[c] = true
+	if !opened {
 		delete(ps.connections, c)
 	}
 	for s := range ps.subscribers {

@@ -197,7 +197,8 @@ func (b *switchboard) hold(address netip.Addr) {
 			continue
 		}
 		socket, err := b.o.Link.Listen(at)
-		if b.extra[at] = socket; err == nil {
+		b.extra[at] = socket
+		if err == nil {
 			b.serve(socket, nil)
 		} else if !tried {
 			b.o.Logger.Error("cannot open a port of a floating address", "address", at, "error", err)
@@ -208,7 +209,8 @@ func (b *switchboard) hold(address netip.Addr) {
 func (b *switchboard) closeExtraLocked(matches func(netip.AddrPort) bool) {
 	for at, socket := range b.extra {
 		if matches(at) {
-			if delete(b.extra, at); socket != nil {
+			delete(b.extra, at)
+			if socket != nil {
 				socket.Close()
 			}
 		}

@@ -54,7 +54,8 @@ func (n *Node) roster() *roster {
 	l, file := n.layout(), n.edited.Load().layout
 	r := n.lastRoster.Load()
 	if r == nil || r.layout != l || r.file != file {
-		if r = (&roster{layout: l, file: file}); l != nil {
+		r = (&roster{layout: l, file: file})
+		if l != nil {
 			r.serving, r.creating = l.Roster(file)
 		}
 		for _, g := range file.Groups {

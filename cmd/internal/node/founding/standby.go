@@ -72,7 +72,8 @@ func (n *Node) lookAtBucket(ctx context.Context) *bucketView {
 	if s.store == nil || time.Since(v.at) < backup.HeartbeatInterval {
 		return &v
 	}
-	if v.err = n.readBucket(ctx, &v); ctx.Err() == nil {
+	v.err = n.readBucket(ctx, &v)
+	if ctx.Err() == nil {
 		v.at = time.Now()
 		s.view.Store(&v)
 	}

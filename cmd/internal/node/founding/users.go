@@ -59,7 +59,8 @@ func (n *Node) fetchUsers() (found *broker.Authority) {
 				a, current, err := n.guest(ports[i]).Authority(ctx)
 				mu.Lock()
 				if err == nil && ctx.Err() == nil && (current || a.RequiresLogin()) {
-					if found = a; current {
+					found = a
+					if current {
 						cancel()
 					}
 				}

@@ -82,7 +82,8 @@ func TestProxyProtocol(t *testing.T) {
 						}
 					}
 				}()
-				if synctest.Wait(); client != tt.client {
+				synctest.Wait()
+				if client != tt.client {
 					t.Errorf("client %q, want %q", client, tt.client)
 				}
 			})

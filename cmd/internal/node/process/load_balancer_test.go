@@ -17,7 +17,8 @@ func TestAStopWaitsOnlyUntilTheLoadBalancerKnows(t *testing.T) {
 		n.afterTold("a", stop)
 		n.told("b")
 		time.AfterFunc(2*time.Second, func() { n.told("a") })
-		if <-linger.Done(); time.Since(began) != 2*time.Second+otherChecksTime {
+		<-linger.Done()
+		if time.Since(began) != 2*time.Second+otherChecksTime {
 			t.Errorf("the wait ended after %v", time.Since(began))
 		}
 	})

@@ -50,7 +50,8 @@ func (s *startup) set(group string, awaited error) {
 	if s.byGroup == nil {
 		s.byGroup = map[string]error{}
 	}
-	if s.byGroup[group] = awaited; awaited == nil {
+	s.byGroup[group] = awaited
+	if awaited == nil {
 		delete(s.byGroup, group)
 	}
 }
@@ -213,7 +214,8 @@ func (p *process) announceProxy(ctx context.Context) error {
 		patient := time.Since(began) < startPatience
 		probe.reset(patient)
 		err := probe.check(ctx, "")
-		if p.startup.set("", err); err == nil {
+		p.startup.set("", err)
+		if err == nil {
 			break
 		}
 		if !patient && !warned {

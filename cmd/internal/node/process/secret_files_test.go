@@ -45,7 +45,8 @@ func TestChangedSecretFilesTakeEffectWithoutTheClusterFile(t *testing.T) {
 	if err := os.Remove(raft.SecretFile); err != nil {
 		t.Fatal(err)
 	}
-	if p.reloader.followSecrets(); len(rings[0]()) != 2 {
+	p.reloader.followSecrets()
+	if len(rings[0]()) != 2 {
 		t.Error("a missing file has removed a secret")
 	}
 }

@@ -48,7 +48,8 @@ func spare(ln net.Listener, logger hclog.Logger, refused *refusals) net.Listener
 	}
 	seldom := every(5 * time.Second)
 	return &sparing{ln, clientFiles(allowed), func(client net.Addr) {
-		if refused.note(limitFiles); seldom() {
+		refused.note(limitFiles)
+		if seldom() {
 			logger.Warn("refusing clients: the remaining file descriptors are reserved for the log", "client", client.String(), "allowed", allowed,
 				"next", "allow more (LimitNOFILE in the unit, or ulimit -n), or fewer clients (limits.connections)")
 		}

@@ -57,7 +57,8 @@ func (m *member) runUntilPaused(ctx context.Context, in *instance) (resume bool,
 	err = in.broker.Run(running)
 	in.close()
 	stop()
-	if listening.Wait(); asked == nil {
+	listening.Wait()
+	if asked == nil {
 		return false, err
 	}
 	m.setFailure(errRestoring)

@@ -70,7 +70,8 @@ func TestAStoppedBrokerKeepsItsPodAndWaitsForItsStart(t *testing.T) {
 	end := p.startContainer(roleVariable + "=child")
 	harness.Eventually(t, "the supervisor listens", func() bool { return harness.Listens(p.client) })
 	child := mustChildPID(t, p.client)
-	if harness.Must(t, p.power.Stop(t.Context())); dev.Alive(child) {
+	harness.Must(t, p.power.Stop(t.Context()))
+	if dev.Alive(child) {
 		t.Error("Stop has returned, and the broker runs")
 	}
 	p.awaitOff()

@@ -25,7 +25,8 @@ func credentialsOf(t config.Tier, roots *x509.CertPool) (keys s3store.Keys, sour
 	case "instance-role":
 		source, err = instanceRole(t, roots)
 	default:
-		if keys, err = loadKeys(t); t.SessionTokenFile != "" { // something renews these files
+		keys, err = loadKeys(t)
+		if t.SessionTokenFile != "" { // something renews these files
 			source = func() (s3store.Keys, error) { return loadKeys(t) }
 		}
 	}

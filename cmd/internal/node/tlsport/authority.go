@@ -88,7 +88,8 @@ func issue(template *x509.Certificate, by *Identity) (*Identity, error) {
 		return nil, err
 	}
 	own.certificate, err = x509.ParseCertificate(der)
-	if own.authority = own.certificate; by != nil {
+	own.authority = own.certificate
+	if by != nil {
 		own.authority = by.certificate
 	}
 	return own, err

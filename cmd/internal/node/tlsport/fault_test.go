@@ -110,7 +110,8 @@ func TestOldCertificatesReplaceNoGoodOne(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.looked = time.Time{}
-	if c.now(); !strings.Contains((<-told).Error(), "node.key") {
+	c.now()
+	if !strings.Contains((<-told).Error(), "node.key") {
 		t.Error("a file that is gone is not named")
 	}
 }

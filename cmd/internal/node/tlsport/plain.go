@@ -117,7 +117,8 @@ func (p *PlainClients) sweep() {
 	now := time.Now()
 	p.open = slices.DeleteFunc(p.open, plainConn.isClosed)
 	for _, c := range p.open {
-		if c.client.Last = now; p.clients[[2]string{c.client.Port, c.client.Host}] == nil { // the list was full
+		c.client.Last = now
+		if p.clients[[2]string{c.client.Port, c.client.Host}] == nil { // the list was full
 			p.since = now
 		}
 	}

@@ -49,7 +49,8 @@ func TestPlainClientsAreListedAndThenShutOut(t *testing.T) {
 	if _, err := client.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("the admitted connection was not ended: %v", err)
 	}
-	if dial(); <-refused != ErrPlainText {
+	dial()
+	if <-refused != ErrPlainText {
 		t.Error("a new connection was refused for another reason")
 	}
 }

@@ -37,7 +37,8 @@ func printTable(dir string, goals bool) error {
 			row := []string{setup, client}
 			for _, kind := range faultKinds {
 				e := worst(r.Effects, kind)
-				if row = append(row, cell(e)); missesGoal(setup, client, e) {
+				row = append(row, cell(e))
+				if missesGoal(setup, client, e) {
 					missed = append(missed, fmt.Sprintf("goal missed: %s, %s, %s: %s", setup, client, kind, cell(e)))
 				}
 				if e.PollAge > 0 && kind != "rolling" && kind != "return" {

@@ -98,7 +98,8 @@ func main() {
 		}
 		working.Go(func() {
 			a, err := d.do(&r)
-			if a.N = r.N; err != nil {
+			a.N = r.N
+			if err != nil {
 				a.Error = err.Error()
 			}
 			d.write(a)

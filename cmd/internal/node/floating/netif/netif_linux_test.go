@@ -83,7 +83,8 @@ func TestResetReachesBothEndsAndSparesTheListener(t *testing.T) {
 		l.Reset(server)
 		l.Reset(server)
 		_, err = server.Read(make([]byte, 1))
-		if t.Log("the server reads:", err); err == nil || l.IsClosed(server) {
+		t.Log("the server reads:", err)
+		if err == nil || l.IsClosed(server) {
 			t.Fatal("the server must get an error on an open descriptor")
 		}
 		server.Close()
