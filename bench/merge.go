@@ -36,7 +36,13 @@ func Merge(reports []*Report) (*Report, error) {
 		}
 		sum.Streams = append(sum.Streams, stream)
 	}
-	return &Report{Label: reports[0].Label, Started: reports[0].Started, Environment: reports[0].Environment, Runs: []Run{sum}, Merged: true}, nil
+	return &Report{
+		Label:       reports[0].Label,
+		Started:     reports[0].Started,
+		Environment: reports[0].Environment,
+		Runs:        []Run{sum},
+		Merged:      true,
+	}, nil
 }
 
 func (r *Report) checkMergeable(earlier []*Report) error {

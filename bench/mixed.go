@@ -88,8 +88,15 @@ func (r *running) mixed(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w := &mixedWork{r: r, id: rand.Uint64(), payload: body, random: rand.New(rand.NewPCG(1, 2)), statuses: map[int64]deliveryStatus{},
-		delivered: NewRecorder("delivered", s, s.Connections), delayed: NewRecorder("delayed", s, s.Connections)}
+	w := &mixedWork{
+		r:         r,
+		id:        rand.Uint64(),
+		payload:   body,
+		random:    rand.New(rand.NewPCG(1, 2)),
+		statuses:  map[int64]deliveryStatus{},
+		delivered: NewRecorder("delivered", s, s.Connections),
+		delayed:   NewRecorder("delayed", s, s.Connections),
+	}
 	for i, sum := 0, 0.0; i < s.Topics; i++ {
 		sum += 1 / float64(i+1)
 		w.shares = append(w.shares, sum)
@@ -123,7 +130,11 @@ func (w *mixedWork) group(i int) string { return w.r.settings.Group + "-" + strc
 func (w *mixedWork) send(l *lane) {
 	topic, _ := slices.BinarySearch(w.shares, w.random.Float64()*w.shares[len(w.shares)-1])
 	q := w.queues[topic][w.random.IntN(len(w.queues[topic]))]
-	m := &client.Message{Topic: q.Topic, Body: slices.Clone(w.payload.body(l.seq)), Keys: []string{strconv.FormatInt(l.seq, 10)}}
+	m := &client.Message{
+		Topic: q.Topic,
+		Body:  slices.Clone(w.payload.body(l.seq)),
+		Keys:  []string{strconv.FormatInt(l.seq, 10)},
+	}
 	mark{w.id, l.seq, l.intended}.put(m.Body)
 	if isDelayed(l.seq) {
 		m.DelayLevel = mixedDelayLevel

@@ -74,8 +74,14 @@ func forEach(ctx context.Context, count int, do func(context.Context, int) error
 func (w *mixedWork) createTopics(ctx context.Context, c *client.Client, addr string) error {
 	queues, all := int32(w.r.settings.Queues), make([]protocol.TopicConfig, w.r.settings.Topics)
 	for i := range all {
-		all[i] = protocol.TopicConfig{TopicName: w.topic(i), ReadQueueNums: queues, WriteQueueNums: queues,
-			Perm: protocol.PermRead | protocol.PermWrite, TopicFilterType: "SINGLE_TAG", Attributes: map[string]string{}}
+		all[i] = protocol.TopicConfig{
+			TopicName:       w.topic(i),
+			ReadQueueNums:   queues,
+			WriteQueueNums:  queues,
+			Perm:            protocol.PermRead | protocol.PermWrite,
+			TopicFilterType: "SINGLE_TAG",
+			Attributes:      map[string]string{},
+		}
 	}
 	return createInLists(all, func(list []protocol.TopicConfig) error {
 		_, err := c.Invoke(ctx, addr, protocol.CodeUpdateAndCreateTopicList, nil, protocol.TopicConfigList{TopicConfigList: list}.Encode())
@@ -168,8 +174,11 @@ func (w *mixedWork) startConsumers(ctx context.Context) error {
 		}
 		clients = append(clients, c)
 		consumers[i], err = c.NewPushConsumer(client.ConsumerOptions{
-			Group: w.group(i), Subscriptions: []client.Subscription{{Topic: w.topic(i)}}, Handle: w.handle, RepeatOffsets: true,
-			Failed: func(err error) { w.delivered.Shard(i).Failed(err) },
+			Group:         w.group(i),
+			Subscriptions: []client.Subscription{{Topic: w.topic(i)}},
+			Handle:        w.handle,
+			RepeatOffsets: true,
+			Failed:        func(err error) { w.delivered.Shard(i).Failed(err) },
 		})
 		if err != nil {
 			return err

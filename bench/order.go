@@ -75,8 +75,11 @@ func (o *order) ask(ctx context.Context, code int32, q client.Queue) ([]byte, er
 		o.client.ForgetRoute(q.Topic)
 		return nil, fmt.Errorf("%w: broker %s has no leader", client.ErrNoRoute, q.Broker)
 	}
-	request := protocol.LockBatchRequest{ClientID: o.client.ID(), ConsumerGroup: o.group,
-		MQSet: []protocol.MessageQueue{{Topic: q.Topic, BrokerName: q.Broker, QueueID: q.ID}}}
+	request := protocol.LockBatchRequest{
+		ClientID:      o.client.ID(),
+		ConsumerGroup: o.group,
+		MQSet:         []protocol.MessageQueue{{Topic: q.Topic, BrokerName: q.Broker, QueueID: q.ID}},
+	}
 	resp, err := o.client.Invoke(ctx, addr, code, nil, request.Encode())
 	if err != nil {
 		o.client.ForgetRoute(q.Topic)

@@ -120,8 +120,14 @@ func (w *leaseWork) enter(ctx context.Context) error {
 
 // usualGroup returns a consumer group with RocketMQ's defaults.
 func usualGroup(name string) protocol.SubscriptionGroupConfig {
-	return protocol.SubscriptionGroupConfig{GroupName: name, ConsumeEnable: true, ConsumeFromMinEnable: true,
-		ConsumeBroadcastEnable: true, RetryQueueNums: 1, RetryMaxTimes: 16}
+	return protocol.SubscriptionGroupConfig{
+		GroupName:              name,
+		ConsumeEnable:          true,
+		ConsumeFromMinEnable:   true,
+		ConsumeBroadcastEnable: true,
+		RetryQueueNums:         1,
+		RetryMaxTimes:          16,
+	}
 }
 
 func (w *leaseWork) leave() {

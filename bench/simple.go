@@ -59,8 +59,14 @@ func (t *Target) enter(ctx context.Context, s *Settings, n int) (*simple, error)
 	if err != nil {
 		return nil, err
 	}
-	c := &simple{settings: s, target: t, id: fmt.Sprintf("bench-%d-%d", os.Getpid(), n), topic: &pb.Resource{Name: s.Topic},
-		group: &pb.Resource{Name: s.Group}, leave: func() {}}
+	c := &simple{
+		settings: s,
+		target:   t,
+		id:       fmt.Sprintf("bench-%d-%d", os.Getpid(), n),
+		topic:    &pb.Resource{Name: s.Topic},
+		group:    &pb.Resource{Name: s.Group},
+		leave:    func() {},
+	}
 	options := []grpc.DialOption{grpc.WithTransportCredentials(insecure.NewCredentials())}
 	if t.Dial != nil { // which encrypts if it is to be
 		options = append(options, grpc.WithContextDialer(t.Dial))
@@ -145,11 +151,20 @@ func (c *simple) introduce(ctx context.Context) error {
 		return cmp.Or(context.Cause(ctx), err)
 	}
 	kind := pb.ClientType_SIMPLE_CONSUMER
-	everything := &pb.SubscriptionEntry{Topic: c.topic, Expression: &pb.FilterExpression{Type: pb.FilterType_TAG, Expression: "*"}}
-	settings := &pb.Settings{ClientType: &kind, RequestTimeout: durationpb.New(c.settings.Timeout.Duration),
-		UserAgent: &pb.UA{Language: pb.Language_GOLANG, Version: "5.1.4"},
-		PubSub: &pb.Settings_Subscription{Subscription: &pb.Subscription{Group: c.group, Subscriptions: []*pb.SubscriptionEntry{everything},
-			LongPollingTimeout: durationpb.New(simplePoll)}}}
+	everything := &pb.SubscriptionEntry{
+		Topic:      c.topic,
+		Expression: &pb.FilterExpression{Type: pb.FilterType_TAG, Expression: "*"},
+	}
+	settings := &pb.Settings{
+		ClientType:     &kind,
+		RequestTimeout: durationpb.New(c.settings.Timeout.Duration),
+		UserAgent:      &pb.UA{Language: pb.Language_GOLANG, Version: "5.1.4"},
+		PubSub: &pb.Settings_Subscription{Subscription: &pb.Subscription{
+			Group:              c.group,
+			Subscriptions:      []*pb.SubscriptionEntry{everything},
+			LongPollingTimeout: durationpb.New(simplePoll),
+		}},
+	}
 	if err := stream.Send(&pb.TelemetryCommand{Command: &pb.TelemetryCommand_Settings{Settings: settings}}); err != nil {
 		return err
 	}
@@ -208,8 +223,17 @@ func outcomeOf(s *pb.Status, err error) error {
 func (c *simple) send(ctx context.Context, id string, body []byte) error {
 	ctx, cancel := c.request(ctx, 0)
 	defer cancel()
-	m := &pb.Message{Topic: c.topic, Body: body, SystemProperties: &pb.SystemProperties{
-		MessageId: id, MessageType: pb.MessageType_NORMAL, BodyEncoding: pb.Encoding_IDENTITY, BornTimestamp: timestamppb.Now(), BornHost: "bench"}}
+	m := &pb.Message{
+		Topic: c.topic,
+		Body:  body,
+		SystemProperties: &pb.SystemProperties{
+			MessageId:     id,
+			MessageType:   pb.MessageType_NORMAL,
+			BodyEncoding:  pb.Encoding_IDENTITY,
+			BornTimestamp: timestamppb.Now(),
+			BornHost:      "bench",
+		},
+	}
 	resp, err := c.api.SendMessage(ctx, &pb.SendMessageRequest{Messages: []*pb.Message{m}})
 	return outcomeOf(resp.GetStatus(), err)
 }
@@ -219,8 +243,12 @@ func (c *simple) receive(ctx context.Context, most int, wait time.Duration) (got
 	ctx, cancel := c.request(ctx, wait)
 	defer cancel()
 	stream, err := c.api.ReceiveMessage(ctx, &pb.ReceiveMessageRequest{
-		Group: c.group, MessageQueue: c.queues[c.turn.Add(1)%uint64(len(c.queues))], FilterExpression: &pb.FilterExpression{Type: pb.FilterType_TAG, Expression: "*"},
-		BatchSize: int32(most), InvisibleDuration: durationpb.New(simpleHold), LongPollingTimeout: durationpb.New(wait),
+		Group:              c.group,
+		MessageQueue:       c.queues[c.turn.Add(1)%uint64(len(c.queues))],
+		FilterExpression:   &pb.FilterExpression{Type: pb.FilterType_TAG, Expression: "*"},
+		BatchSize:          int32(most),
+		InvisibleDuration:  durationpb.New(simpleHold),
+		LongPollingTimeout: durationpb.New(wait),
 	})
 	for err == nil {
 		var part *pb.ReceiveMessageResponse
@@ -242,7 +270,10 @@ func (c *simple) receive(ctx context.Context, most int, wait time.Duration) (got
 func (c *simple) acknowledge(ctx context.Context, l lease) error {
 	ctx, cancel := c.request(ctx, 0)
 	defer cancel()
-	resp, err := c.api.AckMessage(ctx, &pb.AckMessageRequest{Group: c.group, Topic: c.topic,
-		Entries: []*pb.AckMessageEntry{{MessageId: l.id, ReceiptHandle: l.receipt}}})
+	resp, err := c.api.AckMessage(ctx, &pb.AckMessageRequest{
+		Group:   c.group,
+		Topic:   c.topic,
+		Entries: []*pb.AckMessageEntry{{MessageId: l.id, ReceiptHandle: l.receipt}},
+	})
 	return outcomeOf(resp.GetStatus(), err)
 }

@@ -166,8 +166,18 @@ func (v *Versus) say(phase string, side *Side, text string) {
 func (v *Versus) load(side *Side, rate float64, trials int) Settings {
 	topic, _ := side.Topics()
 	step := Duration{v.Settings.Trial.Duration / 5}
-	return Settings{Kind: EndToEnd, Topic: topic, Group: side.Group(), Size: v.Settings.Size, Queues: v.Settings.Queues, Timeout: v.Settings.Timeout,
-		Rate: rate, Warmup: step, Step: step, Duration: Duration{time.Duration(trials) * v.Settings.Trial.Duration}}
+	return Settings{
+		Kind:     EndToEnd,
+		Topic:    topic,
+		Group:    side.Group(),
+		Size:     v.Settings.Size,
+		Queues:   v.Settings.Queues,
+		Timeout:  v.Settings.Timeout,
+		Rate:     rate,
+		Warmup:   step,
+		Step:     step,
+		Duration: Duration{time.Duration(trials) * v.Settings.Trial.Duration},
+	}
 }
 
 // do makes a run. It repeats a set-up that falls into a fail-over.
@@ -252,7 +262,11 @@ func (v *Versus) warmUp(ctx context.Context, side *Side) (_ string, err error) {
 
 func (v *Versus) findCapacity(ctx context.Context, side *Side) (string, error) {
 	// Three quarters of the estimate probably hold and twice that does not, which leaves only the bisection.
-	search, run, err := (&CapacitySearch{SLO: v.Settings.SLO, Settings: v.load(side, math.Ceil(side.estimate()*3/4), 1), Run: side.run}).Do(ctx)
+	search, run, err := (&CapacitySearch{
+		SLO:      v.Settings.SLO,
+		Settings: v.load(side, math.Ceil(side.estimate()*3/4), 1),
+		Run:      side.run,
+	}).Do(ctx)
 	if err := cmp.Or(err, ctx.Err()); err != nil {
 		return "", err
 	}
@@ -334,7 +348,14 @@ func (v *Versus) drain(ctx context.Context, side *Side) (string, error) {
 	both, stop := context.WithCancel(ctx)
 	defer stop()
 	_, topic := side.Topics()
-	read := Settings{Kind: Consume, Topic: topic, Group: side.Group(), Queues: -1, Messages: v.Settings.Backlog, Timeout: v.Settings.Timeout}
+	read := Settings{
+		Kind:     Consume,
+		Topic:    topic,
+		Group:    side.Group(),
+		Queues:   -1,
+		Messages: v.Settings.Backlog,
+		Timeout:  v.Settings.Timeout,
+	}
 	var d Drain
 	var liveErr, readErr error
 	var reading sync.WaitGroup
@@ -344,7 +365,10 @@ func (v *Versus) drain(ctx context.Context, side *Side) (string, error) {
 			d.Backlog, readErr = side.do(both, Job{Settings: read})
 		})
 	})
-	d.Live, liveErr = side.do(both, Job{Settings: v.load(side, v.LiveRate, drainTrialsMax), OnPoint: func(Point) { startReading() }})
+	d.Live, liveErr = side.do(both, Job{
+		Settings: v.load(side, v.LiveRate, drainTrialsMax),
+		OnPoint:  func(Point) { startReading() },
+	})
 	stop()
 	reading.Wait()
 	if err := cmp.Or(liveErr, readErr, ctx.Err()); err != nil {

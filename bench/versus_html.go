@@ -20,7 +20,12 @@ type versusFigure struct {
 // WriteHTML writes the comparison as one page that needs no other file.
 func (v *Versus) WriteHTML(w io.Writer) error {
 	t, err := template.New("versus").Funcs(template.FuncMap{
-		"count": count, "size": sizeText, "commandLine": commandLine, "pairs": sortedPairs, "figures": v.figures, "style": styleSheet,
+		"count":       count,
+		"size":        sizeText,
+		"commandLine": commandLine,
+		"pairs":       sortedPairs,
+		"figures":     v.figures,
+		"style":       styleSheet,
 	}).Parse(versusText)
 	if err != nil {
 		return err

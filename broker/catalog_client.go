@@ -19,7 +19,13 @@ func NewCatalogClient(options func() CatalogOptions, dial func(ctx context.Conte
 	first := options()
 	addresses := func() []string { return options().Addresses }
 	return &CatalogClient{catalogserver.NewClient(first.Group, addresses, func(ctx context.Context, addr string) (net.Conn, error) {
-		return raftlog.DialGuest(ctx, addr, raftlog.Options{Group: first.Group, Secret: first.Secret, Secrets: first.Secrets, Dial: dial, Level: state.Level()})
+		return raftlog.DialGuest(ctx, addr, raftlog.Options{
+			Group:   first.Group,
+			Secret:  first.Secret,
+			Secrets: first.Secrets,
+			Dial:    dial,
+			Level:   state.Level(),
+		})
 	})}
 }
 

@@ -72,7 +72,12 @@ type Guest struct {
 }
 
 func (g Guest) ask(ctx context.Context, op catalogserver.Op, body []byte) ([]byte, error) {
-	conn, err := raftlog.DialGuest(ctx, g.Address, raftlog.Options{Group: g.Group, Secret: g.Secret, Dial: g.Dial, Level: state.Level()})
+	conn, err := raftlog.DialGuest(ctx, g.Address, raftlog.Options{
+		Group:  g.Group,
+		Secret: g.Secret,
+		Dial:   g.Dial,
+		Level:  state.Level(),
+	})
 	if err != nil {
 		return nil, err
 	}

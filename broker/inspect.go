@@ -54,10 +54,17 @@ func (b *Broker) Inspector() *Inspector {
 
 func (m *member) inspector() *Inspector {
 	return &Inspector{
-		state: m.State, backlog: m.backlog, clients: m.clients,
-		groups:     groupInspector{m.State, m.backlog, m.clients.Consumers, m.queueOwners},
-		lagHistory: m.lagHistory, groupClock: m.groupClock, delayLevels: m.router.Delays, Authority: Authority{m.auth}, settings: m.settings,
-		LightQueues: m.lightQueues, searcher: m.searcher,
+		state:       m.State,
+		backlog:     m.backlog,
+		clients:     m.clients,
+		groups:      groupInspector{m.State, m.backlog, m.clients.Consumers, m.queueOwners},
+		lagHistory:  m.lagHistory,
+		groupClock:  m.groupClock,
+		delayLevels: m.router.Delays,
+		Authority:   Authority{m.auth},
+		settings:    m.settings,
+		LightQueues: m.lightQueues,
+		searcher:    m.searcher,
 	}
 }
 
@@ -118,9 +125,18 @@ func (i *Inspector) ConsumerGroups() []ConsumerGroup {
 func (i groupInspector) summary(g *state.Group) ConsumerGroup {
 	ids, broadcasts := i.consumers.Count(g.Name)
 	parent, mode := lightadmin.BindingOf(g.Attributes)
-	return ConsumerGroup{Name: g.Name, System: message.IsSystemGroup(g.Name), Enabled: g.ConsumeEnable, Broadcasts: broadcasts, Clients: ids,
-		Contradicts: len(i.consumers.Contradictions(g.Name)) > 0, DeadLetters: i.messageCount(message.DLQTopic(g.Name)), LiteParent: parent, LiteMode: mode,
-		Abandoned: i.backlog.Abandoned(g.Name)}
+	return ConsumerGroup{
+		Name:        g.Name,
+		System:      message.IsSystemGroup(g.Name),
+		Enabled:     g.ConsumeEnable,
+		Broadcasts:  broadcasts,
+		Clients:     ids,
+		Contradicts: len(i.consumers.Contradictions(g.Name)) > 0,
+		DeadLetters: i.messageCount(message.DLQTopic(g.Name)),
+		LiteParent:  parent,
+		LiteMode:    mode,
+		Abandoned:   i.backlog.Abandoned(g.Name),
+	}
 }
 
 // addQueue adds a queue to the totals. A topic is counted at its queue 0.
@@ -184,8 +200,16 @@ func (i groupInspector) queues(group string) (all []GroupQueue) {
 // in.
 func (i groupInspector) queue(group string, t *state.Topic, queue int32) GroupQueue {
 	lag := i.backlog.QueueLag(group, t, queue)
-	q := GroupQueue{Topic: t.Name, Queue: queue, Retry: message.IsRetryTopic(t.Name), Offset: int64(lag.Next),
-		Next: int64(lag.End), Lag: lag.Messages, Taken: lag.InFlight, Backlog: lag.Split(t.Name)}
+	q := GroupQueue{
+		Topic:   t.Name,
+		Queue:   queue,
+		Retry:   message.IsRetryTopic(t.Name),
+		Offset:  int64(lag.Next),
+		Next:    int64(lag.End),
+		Lag:     lag.Messages,
+		Taken:   lag.InFlight,
+		Backlog: lag.Split(t.Name),
+	}
 	k := consumequeue.Key{Topic: t.ID, Queue: queue}
 	if committed, _, ok := i.state.ConsumerOffset(group, t.Name, queue); ok && committed > i.state.Origin(k) {
 		q.Removed = max(0, int64(i.state.Range(k).Min-committed))
@@ -230,10 +254,15 @@ func (i *Inspector) Consumer(name string) *Consumer {
 		return nil
 	}
 	c := &Consumer{
-		ConsumerGroup: i.groups.summary(g), RetryMax: g.RetryMaxTimes, Ordered: g.ConsumeMessageOrderly,
-		Broadcast: g.ConsumeBroadcastEnable, Queues: i.groups.queues(name),
-		Members: convertClients(i.clients.List(name)), Subscriptions: groupSubscriptions(i.clients.Consumers, name),
-		Contradictions: i.clients.Consumers.Contradictions(name), Instances: i.clients.Consumers.Describe(i.state, i.settings.Config().Name, name),
+		ConsumerGroup:  i.groups.summary(g),
+		RetryMax:       g.RetryMaxTimes,
+		Ordered:        g.ConsumeMessageOrderly,
+		Broadcast:      g.ConsumeBroadcastEnable,
+		Queues:         i.groups.queues(name),
+		Members:        convertClients(i.clients.List(name)),
+		Subscriptions:  groupSubscriptions(i.clients.Consumers, name),
+		Contradictions: i.clients.Consumers.Contradictions(name),
+		Instances:      i.clients.Consumers.Describe(i.state, i.settings.Config().Name, name),
 	}
 	c.Instances.Lags = broadcast.Lags(i.state, i.backlog, i.clients.Consumers, name)
 	c.Recorded, c.Start = i.backlog.Subscriptions(name), g.Attributes[topicattr.AttributeStart]

@@ -40,7 +40,13 @@ func (i *Inspector) Users() []User {
 }
 
 func convertRule(e *protocol.PolicyEntryInfo, isDefault bool) Rule {
-	return Rule{Resource: e.Resource, Actions: e.Actions, Deny: e.Decision == "Deny", From: e.SourceIPs, Default: isDefault}
+	return Rule{
+		Resource: e.Resource,
+		Actions:  e.Actions,
+		Deny:     e.Decision == "Deny",
+		From:     e.SourceIPs,
+		Default:  isDefault,
+	}
 }
 
 // TopicUser describes a user's access to one topic. In each list, the first rule that applies to the client's address
@@ -57,8 +63,13 @@ type TopicUser struct {
 func (i *Inspector) TopicUsers(topic string) []TopicUser {
 	all, on := []TopicUser{}, rpc.TopicResource(topic)
 	for _, a := range i.auth.Accounts().Sorted() {
-		all = append(all, TopicUser{Name: a.Name, Super: a.Super, Disabled: a.Disabled, Read: decidingRules(a, on, access.Sub),
-			Write: decidingRules(a, on, access.Pub)})
+		all = append(all, TopicUser{
+			Name:     a.Name,
+			Super:    a.Super,
+			Disabled: a.Disabled,
+			Read:     decidingRules(a, on, access.Sub),
+			Write:    decidingRules(a, on, access.Pub),
+		})
 	}
 	return all
 }

@@ -19,7 +19,10 @@ func (i deliveryTracer) setLiteStatus(f *Fate, g *state.Group, t *state.Topic, m
 		return
 	}
 	q, c, _ := i.state.Light().Consumer(topicattr.LiteQueue(t.Name, name), g.Name)
-	wanted := light.Reference{Queue: m.QueueID, Ordinal: m.QueueOffset - i.state.Origin(consumequeue.Key{Topic: t.ID, Queue: m.QueueID})}
+	wanted := light.Reference{
+		Queue:   m.QueueID,
+		Ordinal: m.QueueOffset - i.state.Origin(consumequeue.Key{Topic: t.ID, Queue: m.QueueID}),
+	}
 	at, found := findReference(i.state.Light(), q.Name, c.Offset(), wanted)
 	switch lease := c.Lease(at); {
 	case found && lease != nil:

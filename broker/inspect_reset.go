@@ -58,7 +58,13 @@ func (i *Inspector) Moves(group, topic string, to Place) (all []Move, err error)
 			return nil, err
 		}
 		for _, m := range plan {
-			all = append(all, Move{Topic: q.Topic, Queue: q.Queue, Before: int64(m.Before), After: int64(m.After), Light: i.groups.backlog.ReadsLight(group, q.Topic)})
+			all = append(all, Move{
+				Topic:  q.Topic,
+				Queue:  q.Queue,
+				Before: int64(m.Before),
+				After:  int64(m.After),
+				Light:  i.groups.backlog.ReadsLight(group, q.Topic),
+			})
 		}
 	}
 	return all, nil

@@ -68,9 +68,16 @@ func (i *Inspector) Topic(name string) *Topic {
 		return nil
 	}
 	result := &Topic{
-		Name: t.Name, ReadQueues: t.ReadQueues, WriteQueues: t.WriteQueues, Perm: t.Perm, Ordered: t.Order,
-		Type: t.Attributes[topicattr.AttributeType], Attributes: topics.PublicAttributes(t), Queues: []TopicQueue{}, Readers: []TopicReader{},
-		Settings: topicattr.OfTopics.Texts(t.Attributes),
+		Name:        t.Name,
+		ReadQueues:  t.ReadQueues,
+		WriteQueues: t.WriteQueues,
+		Perm:        t.Perm,
+		Ordered:     t.Order,
+		Type:        t.Attributes[topicattr.AttributeType],
+		Attributes:  topics.PublicAttributes(t),
+		Queues:      []TopicQueue{},
+		Readers:     []TopicReader{},
+		Settings:    topicattr.OfTopics.Texts(t.Attributes),
 	}
 	messages, done := waitingReader(context.Background(), i.state, summaryWait)
 	defer done()

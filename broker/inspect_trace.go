@@ -143,10 +143,20 @@ func (s *copySearch) describe(m *message.Message) msgtrace.Copy {
 	p, topic := message.ParseProperties(m.Properties), msginfo.OwningTopic(m)
 	c := msgtrace.Copy{
 		BodyCRC: crc32.ChecksumIEEE(m.Body),
-		Step: msgtrace.Step{Time: displayTime(m.StoreTimestamp), OffsetID: message.OffsetID(m.StoreHost, m.PhysicalOffset),
-			Queue: m.QueueID, Offset: int64(m.QueueOffset)},
-		Origin: msgtrace.Origin{ID: p[message.PropertyUniqueKey], Topic: topic, Keys: p[message.PropertyKeys], Tag: p[message.PropertyTags],
-			Sent: displayTime(m.BornTimestamp), Sender: m.BornHost.String()},
+		Step: msgtrace.Step{
+			Time:     displayTime(m.StoreTimestamp),
+			OffsetID: message.OffsetID(m.StoreHost, m.PhysicalOffset),
+			Queue:    m.QueueID,
+			Offset:   int64(m.QueueOffset),
+		},
+		Origin: msgtrace.Origin{
+			ID:     p[message.PropertyUniqueKey],
+			Topic:  topic,
+			Keys:   p[message.PropertyKeys],
+			Tag:    p[message.PropertyTags],
+			Sent:   displayTime(m.BornTimestamp),
+			Sender: m.BornHost.String(),
+		},
 	}
 	if msginfo.IsGroupTopic(topic) {
 		_, c.Group, _ = strings.Cut(topic[1:], "%")
@@ -231,8 +241,15 @@ func (s *copySearch) statusesOf(c *foundCopy) (all []msgtrace.Delivery) {
 	}
 	for _, f := range fates {
 		if s.viewer.KnowsGroup(f.Group) {
-			all = append(all, msgtrace.Delivery{Group: f.Group, Fate: f.Fate, Before: f.Before, Client: f.Client, Filter: f.Filter,
-				Deliveries: f.Deliveries, Due: f.Due})
+			all = append(all, msgtrace.Delivery{
+				Group:      f.Group,
+				Fate:       f.Fate,
+				Before:     f.Before,
+				Client:     f.Client,
+				Filter:     f.Filter,
+				Deliveries: f.Deliveries,
+				Due:        f.Due,
+			})
 		}
 	}
 	return all

@@ -152,8 +152,11 @@ func dueRank(w Waiting) int {
 func (p *pendingMessage) describe(m *message.Message) Waiting {
 	properties := message.ParseProperties(m.Properties)
 	w := Waiting{
-		Kind: p.kind, Topic: properties[message.PropertyRealTopic], Position: int64(m.PhysicalOffset),
-		Keys: properties[message.PropertyKeys], Stored: time.UnixMilli(m.StoreTimestamp),
+		Kind:     p.kind,
+		Topic:    properties[message.PropertyRealTopic],
+		Position: int64(m.PhysicalOffset),
+		Keys:     properties[message.PropertyKeys],
+		Stored:   time.UnixMilli(m.StoreTimestamp),
 	}
 	if p.kind == WaitsForTransaction {
 		w.Producer, w.Checks = properties[message.PropertyProducerGroup], p.checks

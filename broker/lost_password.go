@@ -48,7 +48,12 @@ func (m *member) setPassword(body []byte) *catalogserver.Response {
 	record := users.EncodeText(users.Record{Key: wanted.Key[:], Super: true})
 	err := catalog.Texts{Catalog: m.catalog}.Store(ctx, map[string]string{users.UserPrefix + wanted.User: record})
 	if err == nil || catalogserver.FailureOf(err) == catalogserver.Unknown {
-		m.events.RecordChange(events.Change{Request: "AUTH_UPDATE_USER", With: "username=" + wanted.User, By: "(Raft secret)", From: rpc.Truncate(wanted.From)})
+		m.events.RecordChange(events.Change{
+			Request: "AUTH_UPDATE_USER",
+			With:    "username=" + wanted.User,
+			By:      "(Raft secret)",
+			From:    rpc.Truncate(wanted.From),
+		})
 	}
 	if err != nil {
 		return &catalogserver.Response{Failure: catalogserver.FailureOf(err), Remark: err.Error()}

@@ -11,8 +11,12 @@ import (
 
 func newRocketMQCollector(m *member, sources stats.Sources) prometheus.Collector {
 	return stats.NewRocketMQCollector(m.metrics, stats.RocketMQSources{
-		Sources: sources, Started: m.started, Permission: m.settings.Permission, Clients: func() map[stats.ClientKind]int { return clientsByKind(m) },
-		HalfMessages: (&ingest.TopicCounter{Pending: m.halfMessages}).Count, Scheduled: (&ingest.TopicCounter{Pending: m.scheduled}).Count,
+		Sources:      sources,
+		Started:      m.started,
+		Permission:   m.settings.Permission,
+		Clients:      func() map[stats.ClientKind]int { return clientsByKind(m) },
+		HalfMessages: (&ingest.TopicCounter{Pending: m.halfMessages}).Count,
+		Scheduled:    (&ingest.TopicCounter{Pending: m.scheduled}).Count,
 	})
 }
 

@@ -265,8 +265,13 @@ func (s *Sampler) Usage() (u Usage, ok bool) {
 		return Usage{}, false
 	}
 	raft := m.node.Status()
-	u = Usage{Started: m.started, Connections: m.clients.Count(), LogBytes: int64(raft.NextPosition - raft.FirstPosition),
-		DiskReserve: m.options.Raft.ReserveBytes, DiskSetAside: m.node.SetAsideBytes()}
+	u = Usage{
+		Started:      m.started,
+		Connections:  m.clients.Count(),
+		LogBytes:     int64(raft.NextPosition - raft.FirstPosition),
+		DiskReserve:  m.options.Raft.ReserveBytes,
+		DiskSetAside: m.node.SetAsideBytes(),
+	}
 	u.MessagesIn, u.MessagesOut = m.metrics.Totals()
 	m.metrics.EachSendBucket(func(seconds float64, count int64) {
 		u.SendLatency = append(u.SendLatency, LatencyBucket{seconds, count})

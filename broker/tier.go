@@ -122,7 +122,15 @@ func (t *TierAdmin) BytesByTopic(ctx context.Context) (bytes map[string]int64, c
 // Loss returns what Skip would give up, and refuses what Skip would refuse. It changes nothing.
 func (t *TierAdmin) Loss(ctx context.Context, object string) (TierLoss, error) {
 	l, err := t.archiver.Loss(ctx, object)
-	loss := TierLoss{Cause: l.Cause, From: l.From, To: l.To, WholeInterval: l.WholeInterval, Messages: l.Messages, Ranges: []TierLostRange{}, InLog: l.InLog}
+	loss := TierLoss{
+		Cause:         l.Cause,
+		From:          l.From,
+		To:            l.To,
+		WholeInterval: l.WholeInterval,
+		Messages:      l.Messages,
+		Ranges:        []TierLostRange{},
+		InLog:         l.InLog,
+	}
 	for _, r := range l.Ranges {
 		loss.Ranges = append(loss.Ranges, TierLostRange(r))
 	}
@@ -159,10 +167,22 @@ func LastFileBackup(s *state.State) time.Time { return events.LastFileBackup(s) 
 func newArchiver(m *member) *archive.Archiver {
 	o := &m.options.Tier
 	return archive.New(archive.Deps{
-		Store: o.Store, Interval: o.Interval, UploadRate: o.UploadRate, DeleteDelay: o.DeleteDelay,
-		Node: m.node, State: m.State, Settings: m.settings, LeaderTerm: m.self.LeaderTerm, Now: m.wallClock.Now, GroupTime: m.groupClock.Now,
-		DiskFree: m.diskFree, Backup: m.backup, Logger: m.logger,
-		ClusterID: m.catalog.ClusterID, CatalogGroup: m.options.Catalog.Group, Started: m.started,
+		Store:        o.Store,
+		Interval:     o.Interval,
+		UploadRate:   o.UploadRate,
+		DeleteDelay:  o.DeleteDelay,
+		Node:         m.node,
+		State:        m.State,
+		Settings:     m.settings,
+		LeaderTerm:   m.self.LeaderTerm,
+		Now:          m.wallClock.Now,
+		GroupTime:    m.groupClock.Now,
+		DiskFree:     m.diskFree,
+		Backup:       m.backup,
+		Logger:       m.logger,
+		ClusterID:    m.catalog.ClusterID,
+		CatalogGroup: m.options.Catalog.Group,
+		Started:      m.started,
 	})
 }
 
@@ -172,8 +192,16 @@ func (m *member) objectDamaged(e *tier.DamagedError) {
 }
 
 func tierMetrics(s archive.Status) stats.Tier {
-	return stats.Tier{InUse: s.State != archive.StateOff, HasProblem: s.Problem != "", Lag: s.Lag, LagBytes: s.LagBytes,
-		Bytes: s.Bytes, State: s.State, Damaged: s.Damaged, Intervals: s.Intervals}
+	return stats.Tier{
+		InUse:      s.State != archive.StateOff,
+		HasProblem: s.Problem != "",
+		Lag:        s.Lag,
+		LagBytes:   s.LagBytes,
+		Bytes:      s.Bytes,
+		State:      s.State,
+		Damaged:    s.Damaged,
+		Intervals:  s.Intervals,
+	}
 }
 
 // LossReport counts the unread, pending and consumed messages that a change would destroy.

@@ -107,7 +107,12 @@ func (a *Admin) PlanTopic(ctx context.Context, addrs []string, c TopicChange) ([
 			queues = *named
 		}
 	}
-	is := protocol.TopicConfig{TopicName: c.Name, ReadQueueNums: queues, WriteQueueNums: queues, Perm: protocol.PermRead | protocol.PermWrite}
+	is := protocol.TopicConfig{
+		TopicName:      c.Name,
+		ReadQueueNums:  queues,
+		WriteQueueNums: queues,
+		Perm:           protocol.PermRead | protocol.PermWrite,
+	}
 	var unmetRetention string
 	all := make([]TopicChanged, len(addrs))
 	for i, addr := range slices.Backward(addrs) { // the first one is the example
@@ -183,9 +188,17 @@ func altered(attributes map[string]string, change string) map[string]string {
 
 // Header is the request for a part of the plan.
 func (c *TopicChange) Header(t *TopicChanged) *protocol.CreateTopicHeader {
-	h := &protocol.CreateTopicHeader{Topic: c.Name, DefaultTopic: templateTopic, ReadQueueNums: t.Is.ReadQueueNums,
-		WriteQueueNums: t.Is.WriteQueueNums, Perm: t.Is.Perm,
-		TopicFilterType: cmp.Or(t.Is.TopicFilterType, "SINGLE_TAG"), TopicSysFlag: t.Is.TopicSysFlag, Order: t.Is.Order, Attributes: c.Attributes}
+	h := &protocol.CreateTopicHeader{
+		Topic:           c.Name,
+		DefaultTopic:    templateTopic,
+		ReadQueueNums:   t.Is.ReadQueueNums,
+		WriteQueueNums:  t.Is.WriteQueueNums,
+		Perm:            t.Is.Perm,
+		TopicFilterType: cmp.Or(t.Is.TopicFilterType, "SINGLE_TAG"),
+		TopicSysFlag:    t.Is.TopicSysFlag,
+		Order:           t.Is.Order,
+		Attributes:      c.Attributes,
+	}
 	if t.Was == nil { // else brokers keep the attributes that are not named
 		var all []string
 		for _, name := range slices.Sorted(maps.Keys(t.Is.Attributes)) {

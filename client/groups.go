@@ -116,8 +116,12 @@ func (a *Admin) eachInstances(ctx context.Context, group string, visit func(prot
 // joinConsumers returns a with what only b has. A client is connected to every broker that it uses.
 func joinConsumers(a, b *protocol.ConsumerConnection) *protocol.ConsumerConnection {
 	if a == nil {
-		a = &protocol.ConsumerConnection{ConsumeType: b.ConsumeType, MessageModel: b.MessageModel, ConsumeFromWhere: b.ConsumeFromWhere,
-			SubscriptionTable: map[string]protocol.SubscriptionData{}}
+		a = &protocol.ConsumerConnection{
+			ConsumeType:       b.ConsumeType,
+			MessageModel:      b.MessageModel,
+			ConsumeFromWhere:  b.ConsumeFromWhere,
+			SubscriptionTable: map[string]protocol.SubscriptionData{},
+		}
 	}
 	for _, c := range b.ConnectionSet {
 		at, known := slices.BinarySearchFunc(a.ConnectionSet, c.ClientID, func(is protocol.Connection, id string) int { return strings.Compare(is.ClientID, id) })

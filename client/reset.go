@@ -46,7 +46,12 @@ func (a *Admin) MoveGroup(ctx context.Context, group, topic string, t time.Time,
 // MoveGroupTo lets the group go on at an offset of one queue. A broker that does not know the request's offset moves
 // the group back to the first message: what it delivers again is not lost.
 func (a *Admin) MoveGroupTo(ctx context.Context, group string, q Queue, to offset.Queue) error {
-	_, err := a.Reset(ctx, q.Broker, &protocol.ResetOffsetHeader{Topic: q.Topic, Group: group, QueueID: q.ID, Offset: int64(to)})
+	_, err := a.Reset(ctx, q.Broker, &protocol.ResetOffsetHeader{
+		Topic:   q.Topic,
+		Group:   group,
+		QueueID: q.ID,
+		Offset:  int64(to),
+	})
 	return err
 }
 

@@ -25,6 +25,9 @@ func signer(accessKey, secretKey string) func(*remoting.Command) {
 		h := hmac.New(sha1.New, []byte(secretKey))
 		h.Write(protocol.AppendSigned(nil, fields, c.Version))
 		h.Write(c.Body)
-		c.Ext = append(fields, protocol.Field{Key: protocol.FieldSignature, Value: base64.StdEncoding.EncodeToString(h.Sum(nil))})
+		c.Ext = append(fields, protocol.Field{
+			Key:   protocol.FieldSignature,
+			Value: base64.StdEncoding.EncodeToString(h.Sum(nil)),
+		})
 	}
 }

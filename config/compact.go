@@ -82,7 +82,11 @@ func (c *checker) inherit(to, from *tree, toKey, fromKey string) {
 	for _, m := range from.members {
 		key, source := toKey+"."+m.name, fromKey+"."+m.name
 		if to.find(m.name) == nil {
-			to.members = append(to.members, member{name: m.name, at: m.at, tree: &tree{kind: m.tree.kind, value: m.tree.value, at: m.tree.at}})
+			to.members = append(to.members, member{
+				name: m.name,
+				at:   m.at,
+				tree: &tree{kind: m.tree.kind, value: m.tree.value, at: m.tree.at},
+			})
 			c.places[key], c.literals[key] = c.places[source], c.literals[source]
 		}
 		c.inherit(to.find(m.name).tree, m.tree, key, source)

@@ -46,9 +46,12 @@ func (l *loader) keepUnexpandedData(c *Config, literal string) {
 		if c.hasData(c.DataDir) {
 			found = append(found, c.DataDir)
 		}
-		p := Problem{Key: "data_dir", Message: fmt.Sprintf("data_dir %q can be several directories that have data of this node: %s",
-			literal, strings.Join(found, " and ")),
-			Hint: "write the one with the messages in full, or move the others away"}
+		p := Problem{
+			Key: "data_dir",
+			Message: fmt.Sprintf("data_dir %q can be several directories that have data of this node: %s",
+				literal, strings.Join(found, " and ")),
+			Hint: "write the one with the messages in full, or move the others away",
+		}
 		l.point(&p)
 		l.ambiguous = Problems{p}
 	}
@@ -76,8 +79,11 @@ func (l *loader) placeRelativeData(c *Config) {
 			fmt.Sprintf("write data_dir = %q, or move the data to %s while the node is stopped", here, beside))
 		return
 	}
-	p := Problem{Key: "data_dir", Message: fmt.Sprintf("data_dir %q can be two directories, and both have data of this node: %s beside the cluster file, and %s below the working directory", written, beside, here),
-		Hint: "write the one with the messages in full, or move the other away"}
+	p := Problem{
+		Key:     "data_dir",
+		Message: fmt.Sprintf("data_dir %q can be two directories, and both have data of this node: %s beside the cluster file, and %s below the working directory", written, beside, here),
+		Hint:    "write the one with the messages in full, or move the other away",
+	}
 	l.point(&p)
 	l.ambiguous = Problems{p}
 }

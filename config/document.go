@@ -53,7 +53,11 @@ func DecodeDocument(name, format string, src []byte, env []string, into any) Pro
 	if exceeded != "" {
 		return Problems{{Origin: name, Message: exceeded, Hint: "split it, or check the program that wrote it"}}
 	}
-	d := documentDecoder{&loader{source: Source{File: name}, lines: strings.Split(text, "\n"), variables: newVariables(env)}}
+	d := documentDecoder{&loader{
+		source:    Source{File: name},
+		lines:     strings.Split(text, "\n"),
+		variables: newVariables(env),
+	}}
 	documents := make([]*tree, 1)
 	if format == "hcl" {
 		documents[0], d.problems = parseHCL(name, []byte(text))

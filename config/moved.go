@@ -48,8 +48,11 @@ func (l *loader) cachedLayout(c *Config) (newest *layout.Layout, owner string) {
 		switch {
 		case errors.Is(err, fs.ErrPermission):
 		case err != nil:
-			l.problems = append(l.problems, Problem{Origin: name, Message: "the cached layout cannot be read: " + err.Error(),
-				Hint: "delete the file; the node gets it again from the cluster"})
+			l.problems = append(l.problems, Problem{
+				Origin:  name,
+				Message: "the cached layout cannot be read: " + err.Error(),
+				Hint:    "delete the file; the node gets it again from the cluster",
+			})
 		case c.Node == "" && !slices.ContainsFunc(c.Nodes(), func(node string) bool { return cached.Node(node) != nil }): // another cluster shares the data directory
 		case newest == nil || cached.Version > newest.Version:
 			newest, owner = cached, node
@@ -74,7 +77,13 @@ func (c *Config) FileLayout() *layout.Layout {
 		group := layout.Group{Name: g.Name}
 		for _, p := range g.Peers {
 			views := layout.ViewsOf(maps.Collect(p.Views.All()))
-			group.Members = append(group.Members, layout.Member{Node: p.ID, Raft: p.Raft, Client: p.Client, Listen: p.Listen, Views: views})
+			group.Members = append(group.Members, layout.Member{
+				Node:   p.ID,
+				Raft:   p.Raft,
+				Client: p.Client,
+				Listen: p.Listen,
+				Views:  views,
+			})
 		}
 		l.Groups = append(l.Groups, group)
 	}

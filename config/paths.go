@@ -114,7 +114,11 @@ func (l *loader) expandHome(key, path string) string {
 		}
 	}
 	if !filepath.IsAbs(home) {
-		p := Problem{Key: key, Message: key + " begins with ~, but this user has no home directory", Hint: "set HOME, or write the full path"}
+		p := Problem{
+			Key:     key,
+			Message: key + " begins with ~, but this user has no home directory",
+			Hint:    "set HOME, or write the full path",
+		}
 		l.point(&p)
 		l.problems = append(l.problems, p)
 		return path

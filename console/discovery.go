@@ -156,7 +156,13 @@ func (c *Nodes) merge(a portAnswer) []string {
 	for i, m := range a.process.Members {
 		if key := (memberKey{m.Group, m.Node, m.ID, a.process.PID}); !c.merged[key] { // else it was asked at another address: loopback, and that which others use
 			c.merged[key] = true
-			c.Members = append(c.Members, NodeMember{MemberView: m, Admin: a.address, PID: a.process.PID, Version: a.process.Version, Started: a.process.Started})
+			c.Members = append(c.Members, NodeMember{
+				MemberView: m,
+				Admin:      a.address,
+				PID:        a.process.PID,
+				Version:    a.process.Version,
+				Started:    a.process.Started,
+			})
 		}
 		r := a.raft[i]
 		known, ok := c.Raft[m.Group]

@@ -110,15 +110,33 @@ func (c *Nodes) facts(group string) health.Group {
 			continue
 		}
 		facts := health.Member{
-			Node: m.Node, Serving: m.Serving, Drained: m.Drained, Separate: m.Role == "leader" && !c.InGroup(group, m.ID), NameServers: m.NameServers,
-			DiskFull: m.Disk, Damage: m.Damage, Failure: m.Failure, Stalled: time.Duration(m.StalledMS) * time.Millisecond,
-			DiskTotal: m.DiskTotal, DiskFree: m.DiskFree, DiskReserve: m.DiskReserve, DiskSetAside: m.DiskSetAside,
+			Node:         m.Node,
+			Serving:      m.Serving,
+			Drained:      m.Drained,
+			Separate:     m.Role == "leader" && !c.InGroup(group, m.ID),
+			NameServers:  m.NameServers,
+			DiskFull:     m.Disk,
+			Damage:       m.Damage,
+			Failure:      m.Failure,
+			Stalled:      time.Duration(m.StalledMS) * time.Millisecond,
+			DiskTotal:    m.DiskTotal,
+			DiskFree:     m.DiskFree,
+			DiskReserve:  m.DiskReserve,
+			DiskSetAside: m.DiskSetAside,
 			Catalog: health.Catalog{
-				Joining: m.Catalog == "joining", Following: m.Catalog == "following", Problem: m.CatalogProblem,
-				Failing: time.Duration(m.CatalogFailingMS) * time.Millisecond,
+				Joining:   m.Catalog == "joining",
+				Following: m.Catalog == "following",
+				Problem:   m.CatalogProblem,
+				Failing:   time.Duration(m.CatalogFailingMS) * time.Millisecond,
 			},
-			ResizingTopics: m.ResizingTopics, Retiring: m.Retirement != "", Operations: operationsOf(m.Operations),
-			Tier: m.Tier.facts(), Machine: m.Machine, Zone: m.Zone, CredentialErrors: m.CredentialErrors, LimitsReached: m.LimitsReached,
+			ResizingTopics:   m.ResizingTopics,
+			Retiring:         m.Retirement != "",
+			Operations:       operationsOf(m.Operations),
+			Tier:             m.Tier.facts(),
+			Machine:          m.Machine,
+			Zone:             m.Zone,
+			CredentialErrors: m.CredentialErrors,
+			LimitsReached:    m.LimitsReached,
 		}
 		if m == c.Leader(group) {
 			g.Leader = &facts
@@ -126,8 +144,17 @@ func (c *Nodes) facts(group string) health.Group {
 		g.Members, g.Expected = append(g.Members, facts), max(g.Expected, len(m.Peers))
 	}
 	for _, p := range c.Raft[group].Members {
-		facts := health.Peer{Node: p.Node, ID: p.ID, Admin: p.Admin, Voter: p.Voter, Replaced: c.lostDirectory(group, p),
-			Stuck: time.Duration(p.StuckMS) * time.Millisecond, Refused: p.Refused, Defect: p.Unfit, Evidence: p.UnfitReason}
+		facts := health.Peer{
+			Node:     p.Node,
+			ID:       p.ID,
+			Admin:    p.Admin,
+			Voter:    p.Voter,
+			Replaced: c.lostDirectory(group, p),
+			Stuck:    time.Duration(p.StuckMS) * time.Millisecond,
+			Refused:  p.Refused,
+			Defect:   p.Unfit,
+			Evidence: p.UnfitReason,
+		}
 		answered := slices.ContainsFunc(g.Members, func(m health.Member) bool { return m.Node == p.Node })
 		switch err := c.failures[p.Admin]; {
 		case answered:
@@ -200,7 +227,11 @@ func Alarm(f health.Finding) *Sentence {
 	if kind == "member_silent" && f.Params["address"] != "" {
 		kind = "port_silent"
 	}
-	s := &Sentence{Kind: cmp.Or(kind, f.ID), Parts: map[string]string{"why": f.Detail}, Text: health.NewReport([]health.Finding{f}).Findings[0].String()}
+	s := &Sentence{
+		Kind:  cmp.Or(kind, f.ID),
+		Parts: map[string]string{"why": f.Detail},
+		Text:  health.NewReport([]health.Finding{f}).Findings[0].String(),
+	}
 	maps.Copy(s.Parts, f.Params)
 	switch f.ID {
 	case health.FewVoters.ID:
@@ -250,7 +281,10 @@ func (c *Nodes) Absent() (all []NodeMember) {
 			if slices.ContainsFunc(c.Members, func(m NodeMember) bool { return m.Group == g && m.Node == p.Node }) {
 				continue
 			}
-			all = append(all, NodeMember{MemberView: MemberView{Group: g, Node: p.Node, ID: p.ID, BrokerID: -1, Role: c.HeardOf(g, p)}, Admin: p.Admin})
+			all = append(all, NodeMember{
+				MemberView: MemberView{Group: g, Node: p.Node, ID: p.ID, BrokerID: -1, Role: c.HeardOf(g, p)},
+				Admin:      p.Admin,
+			})
 		}
 	}
 	return all

@@ -161,7 +161,12 @@ func (h *sessionHandler) getSession(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	all, locked := h.auth.authorities()
-	session := Session{Required: locked, Token: c.admin, Cluster: h.local.cluster(), Groups: append([]string{}, h.topology.groups()...)}
+	session := Session{
+		Required: locked,
+		Token:    c.admin,
+		Cluster:  h.local.cluster(),
+		Groups:   append([]string{}, h.topology.groups()...),
+	}
 	if c.user != "" {
 		switch login, refusal := c.logInAnywhere(all, locked); refusal {
 		case nil:

@@ -90,7 +90,13 @@ type Refused struct {
 // Refused asks the members of a broker group, of all for "", which requests they do not allow. It uses the credentials
 // with which they were found; a token that is given here is sent to all of them.
 func (c *Nodes) Refused(ctx context.Context, group, token string) *Checking {
-	return c.refused(ctx, group, refusalsKept, func(admin string) Client { return Client{Address: admin, Token: token, Credentials: c.credentials} })
+	return c.refused(ctx, group, refusalsKept, func(admin string) Client {
+		return Client{
+			Address:     admin,
+			Token:       token,
+			Credentials: c.credentials,
+		}
+	})
 }
 
 // RefusedWithin is Refused for all broker groups and only the last period.

@@ -137,5 +137,8 @@ func (h *configHandler) reload(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	h.local.auditAll(r, eventtext.Reload)
-	reply(w, http.StatusOK, Reloaded{Changed: append([]string{}, what.Changed...), Restart: append([]string{}, what.Restart...)})
+	reply(w, http.StatusOK, Reloaded{
+		Changed: append([]string{}, what.Changed...),
+		Restart: append([]string{}, what.Restart...),
+	})
 }

@@ -134,8 +134,14 @@ func putConsumer(r *http.Request, c ConsumerChange) (change, error) {
 	}
 	attributes, invalid := parseSettings(topicattr.OfGroups, c.Settings, fields)
 	err = cmp.Or(err, invalid)
-	wanted := admin.GroupChange{Defaults: protocol.DefaultSubscriptionGroupConfig(name),
-		Enabled: c.Enabled, RetryMax: c.RetryMax, Ordered: c.Ordered, Broadcast: c.Broadcast, Attributes: attributes.Entries()}
+	wanted := admin.GroupChange{
+		Defaults:   protocol.DefaultSubscriptionGroupConfig(name),
+		Enabled:    c.Enabled,
+		RetryMax:   c.RetryMax,
+		Ordered:    c.Ordered,
+		Broadcast:  c.Broadcast,
+		Attributes: attributes.Entries(),
+	}
 	return func(ctx context.Context, in targets) admin.Results {
 		return in.PutGroup(ctx, wanted, func(leader admin.Leader, g protocol.SubscriptionGroupConfig, _ bool) {
 			awaitApplied(ctx, in.inspector(leader.Name), func(i *broker.Inspector) bool {
@@ -157,8 +163,12 @@ func readConsumer(i *broker.Inspector, r *http.Request) (*broker.Consumer, error
 		return nil, say("consumer_late", "the consumer group was created, but this node has not applied that yet; reload in a moment")
 	}
 	if !callerOf(r).seesGroup(c.Name) { // the right to update it does not include the right to see its clients and offsets
-		return &broker.Consumer{ConsumerGroup: broker.ConsumerGroup{Name: c.Name, Enabled: c.Enabled}, RetryMax: c.RetryMax,
-			Ordered: c.Ordered, Broadcast: c.Broadcast}, nil
+		return &broker.Consumer{
+			ConsumerGroup: broker.ConsumerGroup{Name: c.Name, Enabled: c.Enabled},
+			RetryMax:      c.RetryMax,
+			Ordered:       c.Ordered,
+			Broadcast:     c.Broadcast,
+		}, nil
 	}
 	callerOf(r).hideOtherGroups(c)
 	callerOf(r).hideUsers(c.Members)

@@ -68,7 +68,12 @@ type deadLetterQueue struct {
 
 func (h *consumerHandler) openDeadLetters(r *http.Request) (q *deadLetterQueue, found bool, err error) {
 	group, consumer := r.PathValue("group"), r.PathValue("consumer")
-	q = &deadLetterQueue{ctx: r.Context(), member: h.local.recovered(group), caller: callerOf(r), name: client.Queue{Broker: group}}
+	q = &deadLetterQueue{
+		ctx:    r.Context(),
+		member: h.local.recovered(group),
+		caller: callerOf(r),
+		name:   client.Queue{Broker: group},
+	}
 	if q.filter, err = parseDeadLetterFilter(r.URL.Query()); err != nil {
 		return nil, false, err
 	}
@@ -239,8 +244,12 @@ func (h *consumerHandler) resendDeadLetters(ctx context.Context, o *operator, i 
 	case !inCluster && i.Consumer(group) == nil:
 		return nil, badParameter{"consumer", errNoConsumer}
 	}
-	reader := deadletter.Reader{Client: o.client, Group: group,
-		Filter: deadletter.Filter{Key: asked.Key, Topic: asked.Topic, Since: since, Offsets: selection, In: in}, Timeout: readTimeout}
+	reader := deadletter.Reader{
+		Client:  o.client,
+		Group:   group,
+		Filter:  deadletter.Filter{Key: asked.Key, Topic: asked.Topic, Since: since, Offsets: selection, In: in},
+		Timeout: readTimeout,
+	}
 	again := deadletter.Resender{Reader: reader, ToTopic: asked.To == "topic", Again: asked.Again, Dry: asked.DryRun}
 	if err := again.Check(ctx); err != nil {
 		return nil, explainOrderly(err)

@@ -233,7 +233,14 @@ func checkDisks(status broker.Status, recorder *history.Recorder, limits health.
 		if u.DiskTotal == 0 {
 			continue
 		}
-		d := health.Disk{Node: node, Free: u.DiskFree, Reserve: u.DiskReserve, FreeMin: u.Outlook.FreeMin, Room: u.Outlook.Room, Deletes: u.Outlook.Deletes}
+		d := health.Disk{
+			Node:    node,
+			Free:    u.DiskFree,
+			Reserve: u.DiskReserve,
+			FreeMin: u.Outlook.FreeMin,
+			Room:    u.Outlook.Room,
+			Deletes: u.Outlook.Deletes,
+		}
 		d.SetAside, d.RetentionFits = u.DiskSetAside, time.Duration(u.RetentionFitsSeconds)*time.Second
 		d.History, d.Step = recorder.DiskFree(node, limits.DiskWindow, now)
 		if u.Outlook != (broker.DiskOutlook{}) {
@@ -253,7 +260,12 @@ func checkDisks(status broker.Status, recorder *history.Recorder, limits health.
 // says nothing about them.
 func consumerFacts(sample *broker.ConsumerSample, latest *history.Snapshot) health.Consumer {
 	current := latest.Consumer(sample.Name)
-	facts := health.Consumer{Name: sample.Name, Active: sample.Clients > 0 || current.Out > 0, Inconsistent: sample.Contradicts, Full: sample.Full}
+	facts := health.Consumer{
+		Name:         sample.Name,
+		Active:       sample.Clients > 0 || current.Out > 0,
+		Inconsistent: sample.Contradicts,
+		Full:         sample.Full,
+	}
 	for _, s := range sample.Skips {
 		facts.Skips = append(facts.Skips, health.Skips{Topic: s.Topic, Count: s.Count, By: s.By, For: s.For})
 	}

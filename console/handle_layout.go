@@ -76,7 +76,12 @@ func (w layoutUpdater) add(ctx context.Context, n *raftlog.Node, asked NewMember
 	if g == nil || !needsLayoutChange(l, g, asked, hasInstance(n, asked.Node)) {
 		return change()
 	}
-	c := layout.Command{AddMember: &layout.MemberChange{Group: g.Name, Node: asked.Node, Raft: asked.Address, NonVoter: !asked.Voter}}
+	c := layout.Command{AddMember: &layout.MemberChange{
+		Group:    g.Name,
+		Node:     asked.Node,
+		Raft:     asked.Address,
+		NonVoter: !asked.Voter,
+	}}
 	c.IgnoreSpace = asked.IgnoreSpace
 	if asked.Rate > 0 {
 		c.Rate = &asked.Rate

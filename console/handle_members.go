@@ -33,8 +33,15 @@ func (h *memberHandler) getRaft(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	st := m.Status()
-	v := Raft{Group: st.Name, UUID: st.Raft.UUID, Self: string(st.Raft.Self), Term: uint64(st.Raft.Term),
-		Leader: string(st.Raft.Leader), Images: []uint64{}, Members: []RaftPeer{}}
+	v := Raft{
+		Group:   st.Name,
+		UUID:    st.Raft.UUID,
+		Self:    string(st.Raft.Self),
+		Term:    uint64(st.Raft.Term),
+		Leader:  string(st.Raft.Leader),
+		Images:  []uint64{},
+		Members: []RaftPeer{},
+	}
 	for _, i := range st.Raft.Images {
 		v.Images = append(v.Images, uint64(i))
 	}
@@ -45,9 +52,18 @@ func (h *memberHandler) getRaft(w http.ResponseWriter, r *http.Request) {
 }
 
 func (t *topology) viewPeer(group string, m raftlog.Member) RaftPeer {
-	p := RaftPeer{ID: string(m.ID), Node: nodeOf(string(m.ID)), Address: m.Address, Voter: m.Voter, Leader: m.Leader,
-		MatchIndex: uint64(m.MatchIndex), LastContactMS: -1,
-		StuckMS: m.Stuck.Milliseconds(), Refused: m.Refused, Paused: m.Paused}
+	p := RaftPeer{
+		ID:            string(m.ID),
+		Node:          nodeOf(string(m.ID)),
+		Address:       m.Address,
+		Voter:         m.Voter,
+		Leader:        m.Leader,
+		MatchIndex:    uint64(m.MatchIndex),
+		LastContactMS: -1,
+		StuckMS:       m.Stuck.Milliseconds(),
+		Refused:       m.Refused,
+		Paused:        m.Paused,
+	}
 	if m.Fitness.Defect != raftlog.Fit {
 		p.Unfit, p.UnfitReason = m.Fitness.Defect.String(), m.Fitness.Reason
 	}

@@ -66,10 +66,21 @@ func viewMessage(m *message.Message, limit int) Message {
 	_ = client.Decompress(m)
 	p := msgformat.Properties(m.Properties)
 	v := Message{
-		Topic: m.Topic, Queue: m.QueueID, Offset: int64(m.QueueOffset), Position: int64(m.PhysicalOffset), ID: message.OffsetID(m.StoreHost, m.PhysicalOffset),
-		UniqueID: p[message.PropertyUniqueKey], Keys: p[message.PropertyKeys], Tag: p[message.PropertyTags],
-		Sent: time.UnixMilli(m.BornTimestamp), Sender: m.BornHost.String(),
-		Stored: time.UnixMilli(m.StoreTimestamp), Deliveries: m.ReconsumeTimes, Properties: p, Size: len(m.Body), Flag: m.Flag,
+		Topic:      m.Topic,
+		Queue:      m.QueueID,
+		Offset:     int64(m.QueueOffset),
+		Position:   int64(m.PhysicalOffset),
+		ID:         message.OffsetID(m.StoreHost, m.PhysicalOffset),
+		UniqueID:   p[message.PropertyUniqueKey],
+		Keys:       p[message.PropertyKeys],
+		Tag:        p[message.PropertyTags],
+		Sent:       time.UnixMilli(m.BornTimestamp),
+		Sender:     m.BornHost.String(),
+		Stored:     time.UnixMilli(m.StoreTimestamp),
+		Deliveries: m.ReconsumeTimes,
+		Properties: p,
+		Size:       len(m.Body),
+		Flag:       m.Flag,
 	}
 	if year := v.Sent.Year(); year < 0 || year > 9999 { // the producer states this time, and JSON could not encode it
 		v.Sent = time.UnixMilli(0)
@@ -276,8 +287,14 @@ func (h *messageHandler) sendMessage() http.HandlerFunc {
 		if m.Priority != nil {
 			pairs = append(pairs, message.KeyValue{Name: message.PropertyPriority, Value: strconv.Itoa(int(*m.Priority))})
 		}
-		header := &protocol.SendMessageHeader{ProducerGroup: consoleGroup, Topic: topic, QueueID: queue,
-			BornTimestamp: time.Now().UnixMilli(), Properties: message.EncodeProperties(pairs...), MaxReconsumeTimes: -1}
+		header := &protocol.SendMessageHeader{
+			ProducerGroup:     consoleGroup,
+			Topic:             topic,
+			QueueID:           queue,
+			BornTimestamp:     time.Now().UnixMilli(),
+			Properties:        message.EncodeProperties(pairs...),
+			MaxReconsumeTimes: -1,
+		}
 		resp, err := o.invoke(ctx, protocol.CodeSendMessageV2, header, []byte(m.Body))
 		if o.track(err) != nil {
 			return nil, err
@@ -298,8 +315,13 @@ func (h *messageHandler) sendToCluster(ctx context.Context, o *operator, i *brok
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*readTimeout)
 	defer cancel()
-	m := &client.Message{Topic: r.PathValue("topic"), Body: []byte(asked.Body), Tags: asked.Tag, Keys: strings.Fields(asked.Keys),
-		UniqueID: new(message.UniqueIDs).Next()}
+	m := &client.Message{
+		Topic:    r.PathValue("topic"),
+		Body:     []byte(asked.Body),
+		Tags:     asked.Tag,
+		Keys:     strings.Fields(asked.Keys),
+		UniqueID: new(message.UniqueIDs).Next(),
+	}
 	if asked.Priority != nil {
 		m.Properties = map[string]string{message.PropertyPriority: strconv.Itoa(int(*asked.Priority))}
 	}

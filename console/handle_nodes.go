@@ -35,8 +35,15 @@ type nodeHandler struct {
 }
 
 func (h *nodeHandler) getProcess(w http.ResponseWriter, _ *http.Request) {
-	p := Process{Version: h.version, PID: h.pid, Started: h.started, Now: time.Now(), NameServer: h.nameServer,
-		Groups: h.topology.groups(), Members: []MemberView{}}
+	p := Process{
+		Version:    h.version,
+		PID:        h.pid,
+		Started:    h.started,
+		Now:        time.Now(),
+		NameServer: h.nameServer,
+		Groups:     h.topology.groups(),
+		Members:    []MemberView{},
+	}
 	if h.certificates != nil {
 		p.Certificates = slices.DeleteFunc(h.certificates(), func(c Certificate) bool { return time.Until(c.Expires) >= health.CertificateNotice })
 	}

@@ -33,16 +33,34 @@ func viewTier(s broker.TierStatus) *TierView {
 	if s.State == "" || s.State == "off" {
 		return nil
 	}
-	return &TierView{State: s.State, Archive: s.Archive, Owner: s.Owner, Intervals: s.Intervals, Bytes: s.Bytes, Oldest: s.Oldest, LagMS: s.Lag.Milliseconds(),
-		LagBytes: s.LagBytes, Problem: s.Problem, FailingMS: s.Failing.Milliseconds(), Damaged: s.Damaged, FirstDamaged: s.FirstDamaged}
+	return &TierView{
+		State:        s.State,
+		Archive:      s.Archive,
+		Owner:        s.Owner,
+		Intervals:    s.Intervals,
+		Bytes:        s.Bytes,
+		Oldest:       s.Oldest,
+		LagMS:        s.Lag.Milliseconds(),
+		LagBytes:     s.LagBytes,
+		Problem:      s.Problem,
+		FailingMS:    s.Failing.Milliseconds(),
+		Damaged:      s.Damaged,
+		FirstDamaged: s.FirstDamaged,
+	}
 }
 
 func (v *TierView) facts() health.Tier {
 	if v == nil {
 		return health.Tier{}
 	}
-	return health.Tier{State: v.State, Problem: v.Problem, Failing: time.Duration(v.FailingMS) * time.Millisecond, Lag: time.Duration(v.LagMS) * time.Millisecond,
-		DamagedObject: v.FirstDamaged, Intervals: v.Intervals}
+	return health.Tier{
+		State:         v.State,
+		Problem:       v.Problem,
+		Failing:       time.Duration(v.FailingMS) * time.Millisecond,
+		Lag:           time.Duration(v.LagMS) * time.Millisecond,
+		DamagedObject: v.FirstDamaged,
+		Intervals:     v.Intervals,
+	}
 }
 
 // TierSizes is the answer of GET /v1/groups/{group}/tier/topics.
@@ -101,7 +119,11 @@ func (h *tierHandler) getSizes(w http.ResponseWriter, r *http.Request) {
 		reply(w, http.StatusServiceUnavailable, failure(err))
 		return
 	}
-	sizes, seesAll := TierSizes{Archived: bytes != nil, Complete: complete, Topics: map[string]int64{}}, c.may(clusterResource, access.Get|access.List) == nil
+	sizes, seesAll := TierSizes{
+		Archived: bytes != nil,
+		Complete: complete,
+		Topics:   map[string]int64{},
+	}, c.may(clusterResource, access.Get|access.List) == nil
 	maps.Copy(sizes.Topics, bytes)
 	maps.DeleteFunc(sizes.Topics, func(topic string, _ int64) bool {
 		isOtherTopic := only != "" && topic != only

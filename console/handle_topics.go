@@ -67,8 +67,14 @@ func listTopics(m Member, latest *history.Snapshot, c *caller, withSystem bool) 
 func roundRate(rate float32) float32 { return float32(math.Round(float64(rate)*100) / 100) }
 
 func viewTopic(st *state.State, t *state.Topic, of broker.Status) Topic {
-	v := Topic{Name: t.Name, ReadQueues: t.ReadQueues, WriteQueues: t.WriteQueues, Perm: permString(t.Perm), Type: t.Attributes[topicattr.AttributeType],
-		System: isSystemTopic(t.Name, of)}
+	v := Topic{
+		Name:        t.Name,
+		ReadQueues:  t.ReadQueues,
+		WriteQueues: t.WriteQueues,
+		Perm:        permString(t.Perm),
+		Type:        t.Attributes[topicattr.AttributeType],
+		System:      isSystemTopic(t.Name, of),
+	}
 	v.StaticQueues = topicattr.MappingOf(t.Attributes).Queues
 	if topicattr.IsReserveTimeInactive(t.Attributes) {
 		v.InactiveReserveTime = t.Attributes[protocol.AttributeReserveTime]
@@ -222,7 +228,11 @@ func findExpiryLoss(ctx context.Context, o *operator, _ *broker.Inspector, r *ht
 	if err != nil {
 		return broker.LossReport{}, err
 	}
-	report, err := admin.CheckLoss(ctx, o.leader(), loss.Query{Scope: loss.Age, Topic: r.PathValue("topic"), Retention: retention})
+	report, err := admin.CheckLoss(ctx, o.leader(), loss.Query{
+		Scope:     loss.Age,
+		Topic:     r.PathValue("topic"),
+		Retention: retention,
+	})
 	if !callerOf(r).seesCluster() { // the items name other users' consumer groups
 		report.Items, report.More = nil, 0
 	}

@@ -54,7 +54,11 @@ func trimTopic(ctx context.Context, o *operator, i *broker.Inspector, r *http.Re
 			return err
 		}
 		asked.limit(plan)
-		report, err := admin.CheckLoss(ctx, o.leader(), loss.Query{Scope: loss.Below, Topic: topic, Ends: plan.Ends()[o.broker]})
+		report, err := admin.CheckLoss(ctx, o.leader(), loss.Query{
+			Scope: loss.Below,
+			Topic: topic,
+			Ends:  plan.Ends()[o.broker],
+		})
 		if err == nil {
 			answer.Unread = &report.Unread
 		} else if !client.IsUnauthorized(err) { // the report needs another permission than the change
@@ -72,7 +76,10 @@ func trimTopic(ctx context.Context, o *operator, i *broker.Inspector, r *http.Re
 	}
 	planned := plan.Messages()
 	if !asked.DryRun && planned > 0 {
-		result := admin.Leaders{All: []admin.Leader{o.leader()}, Policy: changePolicy}.Each(serverContext(r), plan.Apply(topic))[0]
+		result := admin.Leaders{
+			All:    []admin.Leader{o.leader()},
+			Policy: changePolicy,
+		}.Each(serverContext(r), plan.Apply(topic))[0]
 		o.changed = result.Status != admin.Failed
 		if result.Err != nil {
 			return nil, result.Err

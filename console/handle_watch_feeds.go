@@ -29,9 +29,16 @@ type feedKey struct {
 
 func (h *watchHandler) keyOf(r *http.Request) feedKey {
 	header := r.Header
-	key := feedKey{path: r.URL.RequestURI(), mayChange: h.auth.addressRefusal(r, h.auth.identify(r, signatures{})) == nil,
-		token: header.Get("Authorization"), user: header.Get(headerAccessKey),
-		secret: header.Get(headerSecretKey), anyNode: header.Get(headerAnyNode), delegated: header.Get(headerDelegated), person: header.Get(headerFor)}
+	key := feedKey{
+		path:      r.URL.RequestURI(),
+		mayChange: h.auth.addressRefusal(r, h.auth.identify(r, signatures{})) == nil,
+		token:     header.Get("Authorization"),
+		user:      header.Get(headerAccessKey),
+		secret:    header.Get(headerSecretKey),
+		anyNode:   header.Get(headerAnyNode),
+		delegated: header.Get(headerDelegated),
+		person:    header.Get(headerFor),
+	}
 	if key.user != "" {
 		key.host = hostOf(r.RemoteAddr)
 	}

@@ -44,8 +44,14 @@ var changePolicy = admin.Policy{Retry: true, Timeout: readTimeout}
 // apply makes a change in the named broker groups, or in all of the cluster if there are no names. An error means that
 // nothing was changed.
 func (l *leaders) apply(r *http.Request, names []string, do change) (admin.Results, error) {
-	c, err := client.New(client.Options{NameServers: []string{routesAddress}, Dial: l.dial, Timeout: lookupTimeout, Action: callerOf(r).action,
-		AccessKey: r.Header.Get(headerAccessKey), SecretKey: r.Header.Get(headerSecretKey)})
+	c, err := client.New(client.Options{
+		NameServers: []string{routesAddress},
+		Dial:        l.dial,
+		Timeout:     lookupTimeout,
+		Action:      callerOf(r).action,
+		AccessKey:   r.Header.Get(headerAccessKey),
+		SecretKey:   r.Header.Get(headerSecretKey),
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -93,11 +99,14 @@ func (l *leaders) remoteLeader(r *http.Request, c *client.Client, group string, 
 		return slices.Sorted(slices.Values(found[group])), err
 	})
 	host := cmp.Or(callerOf(r).clientHost, hostOf(r.RemoteAddr))
-	return admin.Leader{Name: group, Invoke: func(ctx context.Context, code int32, header protocol.Header, body []byte) (*remoting.Command, error) {
-		ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
-		defer cancel()
-		return leader.Invoke(ctx, code, admin.WithField{Header: header, Key: broker.FieldFor, Value: host}, body)
-	}}
+	return admin.Leader{
+		Name: group,
+		Invoke: func(ctx context.Context, code int32, header protocol.Header, body []byte) (*remoting.Command, error) {
+			ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+			defer cancel()
+			return leader.Invoke(ctx, code, admin.WithField{Header: header, Key: broker.FieldFor, Value: host}, body)
+		},
+	}
 }
 
 // applyAsTenant is apply for the broker groups of ?groups=. Another node's broker group may have no access control and

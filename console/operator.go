@@ -60,8 +60,12 @@ func (o *operator) isUnknown(err error) bool {
 const memberAddress = "member"
 
 func newOperator(m inspectable, r *http.Request, group string) (*operator, error) {
-	c, err := client.New(client.Options{AccessKey: r.Header.Get(headerAccessKey), SecretKey: r.Header.Get(headerSecretKey), Timeout: readTimeout,
-		NameServers: []string{routesAddress}, Action: callerOf(r).action,
+	c, err := client.New(client.Options{
+		AccessKey:   r.Header.Get(headerAccessKey),
+		SecretKey:   r.Header.Get(headerSecretKey),
+		Timeout:     readTimeout,
+		NameServers: []string{routesAddress},
+		Action:      callerOf(r).action,
 		Dial: func(_ context.Context, address string) (net.Conn, error) {
 			if address != routesAddress {
 				return connectLocally(m, r), nil
@@ -69,7 +73,8 @@ func newOperator(m inspectable, r *http.Request, group string) (*operator, error
 			ours, theirs := net.Pipe()
 			localroutes.NameServer{Group: group, Address: memberAddress, Inspector: m.Inspector()}.Serve(theirs)
 			return ours, nil
-		}})
+		},
+	})
 	return &operator{client: c, broker: group, clientHost: callerOf(r).clientHost}, err
 }
 
@@ -115,8 +120,12 @@ func (l *leaders) clusterOperator(r *http.Request, home string) (*operator, erro
 		dial = resolve.DialWithin(attemptTimeout)
 	}
 	var err error
-	o.client, err = client.New(client.Options{AccessKey: r.Header.Get(headerAccessKey), SecretKey: r.Header.Get(headerSecretKey),
-		NameServers: names, Timeout: readTimeout, Insist: 4 * readTimeout,
+	o.client, err = client.New(client.Options{
+		AccessKey:   r.Header.Get(headerAccessKey),
+		SecretKey:   r.Header.Get(headerSecretKey),
+		NameServers: names,
+		Timeout:     readTimeout,
+		Insist:      4 * readTimeout,
 		Dial: func(ctx context.Context, address string) (net.Conn, error) {
 			if slices.Contains(names, address) {
 				return dial(ctx, address)
@@ -131,7 +140,8 @@ func (l *leaders) clusterOperator(r *http.Request, home string) (*operator, erro
 				return nil, cmp.Or(err, admin.Denied(refusal))
 			}
 			return dial(ctx, address)
-		}})
+		},
+	})
 	return o, err
 }
 

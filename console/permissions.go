@@ -49,12 +49,15 @@ func anyUser() permission {
 
 // superUser is for routes that no rule can allow.
 func superUser() permission {
-	return permission{protected: true, check: func(l *broker.Login, _ *http.Request) *Sentence {
-		if l.Super() {
-			return nil
-		}
-		return say("needs_super", "this needs a super user or the admin token, and {user} is not a super user", "user", l.User())
-	}}
+	return permission{
+		protected: true,
+		check: func(l *broker.Login, _ *http.Request) *Sentence {
+			if l.Super() {
+				return nil
+			}
+			return say("needs_super", "this needs a super user or the admin token, and {user} is not a super user", "user", l.User())
+		},
+	}
 }
 
 // onResource needs one of the actions on the resource that a request names.

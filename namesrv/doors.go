@@ -51,7 +51,9 @@ func addDoors(data *protocol.TopicRouteData, topic string, groups []routed, most
 		for id := 1; id <= r.group.doors(most); id++ {
 			name, addrs := protocol.DoorName(r.group.name, id), data.BrokerDatas[i].BrokerAddrs
 			data.BrokerDatas = append(data.BrokerDatas, protocol.BrokerData{
-				Cluster: r.group.cluster, BrokerName: name, BrokerAddrs: map[int64]string{0: behindDoor(addrs, int64(id))},
+				Cluster:     r.group.cluster,
+				BrokerName:  name,
+				BrokerAddrs: map[int64]string{0: behindDoor(addrs, int64(id))},
 			})
 			data.QueueDatas = append(data.QueueDatas, queueData(name, doorQueues(r.queues)))
 		}

@@ -30,7 +30,10 @@ func (p *Proxy) complete(ctx context.Context, s *session.Session, settings *pb.S
 	}
 	s.Registration.Register(ctx)
 	publishing.MaxBodySize, publishing.ValidateMessageType = int32(p.options.messageBytesMax()), true
-	settings.BackoffPolicy = &pb.RetryPolicy{MaxAttempts: sendAttempts, Strategy: consume.Exponential(10*time.Millisecond, time.Second, 2)}
+	settings.BackoffPolicy = &pb.RetryPolicy{
+		MaxAttempts: sendAttempts,
+		Strategy:    consume.Exponential(10*time.Millisecond, time.Second, 2),
+	}
 	return settings
 }
 

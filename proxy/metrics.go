@@ -10,9 +10,17 @@ import (
 )
 
 var (
-	metricRequests = metric.Info{Name: "raftmq_grpc_requests_total", Kind: metric.Counter, Labels: []string{"method", "code"},
-		Help: "Completed gRPC requests, by method and response status code."}
-	metricClients = metric.Info{Name: "raftmq_grpc_clients", Kind: metric.Gauge, Help: "gRPC clients that were active in the last two minutes."}
+	metricRequests = metric.Info{
+		Name:   "raftmq_grpc_requests_total",
+		Kind:   metric.Counter,
+		Labels: []string{"method", "code"},
+		Help:   "Completed gRPC requests, by method and response status code.",
+	}
+	metricClients = metric.Info{
+		Name: "raftmq_grpc_clients",
+		Kind: metric.Gauge,
+		Help: "gRPC clients that were active in the last two minutes.",
+	}
 )
 
 // Metrics are all metrics of a Proxy.
@@ -20,7 +28,10 @@ func Metrics() []metric.Info { return []metric.Info{metricRequests, metricClient
 
 // register creates the metrics, and adds them to registry unless that is nil.
 func (i *interceptor) register(registry prometheus.Registerer) error {
-	i.requests = prometheus.NewCounterVec(prometheus.CounterOpts{Name: metricRequests.Name, Help: metricRequests.Help}, metricRequests.Labels)
+	i.requests = prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: metricRequests.Name,
+		Help: metricRequests.Help,
+	}, metricRequests.Labels)
 	if registry == nil {
 		return nil
 	}

@@ -66,17 +66,31 @@ func New(o Options) (*Proxy, error) {
 	}
 	logger := o.Logger.Named("grpc")
 	cluster, err := brokers.NewCluster(brokers.Options{
-		NameServers: o.NameServers, CurrentNameServers: o.CurrentNameServers, Members: o.Members, MemberFailed: o.MemberFailed, Dial: o.Dial, Logger: logger,
+		NameServers:        o.NameServers,
+		CurrentNameServers: o.CurrentNameServers,
+		Members:            o.Members,
+		MemberFailed:       o.MemberFailed,
+		Dial:               o.Dial,
+		Logger:             logger,
 	})
 	if err != nil {
 		return nil, err
 	}
-	p := &Proxy{options: o, cluster: cluster, sends: memory.NewBudget(o.UnansweredBytesMax, o.Memory.Sends), consumers: consume.New(cluster, o.Memory.Replies)}
+	p := &Proxy{
+		options:   o,
+		cluster:   cluster,
+		sends:     memory.NewBudget(o.UnansweredBytesMax, o.Memory.Sends),
+		consumers: consume.New(cluster, o.Memory.Replies),
+	}
 	p.producers = produce.New(cluster, func() convert.Limits {
 		return convert.Limits{BodyBytesMax: p.options.messageBytesMax(), DelayMax: o.DelayMax}
 	})
 	p.sessions = session.NewTable(cluster, session.Options{
-		SessionsMax: o.SessionsMax, OnLimit: o.OnLimit, MessageBytesMax: p.options.messageBytesMax, NewConsumer: p.consumers.NewConsumer, Complete: p.complete,
+		SessionsMax:     o.SessionsMax,
+		OnLimit:         o.OnLimit,
+		MessageBytesMax: p.options.messageBytesMax,
+		NewConsumer:     p.consumers.NewConsumer,
+		Complete:        p.complete,
 	})
 	p.interceptor = interceptor{sessions: p.sessions, logger: logger}
 	if err := p.interceptor.register(o.Metrics); err != nil {
@@ -88,7 +102,11 @@ func New(o Options) (*Proxy, error) {
 		grpc.MaxConcurrentStreams(streamsMax),
 		// C++ clients ping once a minute and Java's every five, also without a call.
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second, PermitWithoutStream: true}),
-		grpc.KeepaliveParams(keepalive.ServerParameters{MaxConnectionIdle: 10 * time.Minute, Time: time.Minute, Timeout: 20 * time.Second}),
+		grpc.KeepaliveParams(keepalive.ServerParameters{
+			MaxConnectionIdle: 10 * time.Minute,
+			Time:              time.Minute,
+			Timeout:           20 * time.Second,
+		}),
 		grpc.Creds(session.ConnectionTracker{TransportCredentials: insecure.NewCredentials()}),
 		grpc.ReadBufferSize(readBufferBytes),
 		grpc.WriteBufferSize(writeBufferBytes),

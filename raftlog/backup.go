@@ -120,9 +120,16 @@ func (n *Node) manifest(image *openImage, version string) (BackupManifest, error
 	id, log := n.dir.identity(), n.store.log
 	last := n.engine.appliedIndex() // before the level, which an entry behind it may raise
 	m := BackupManifest{
-		Format: backupFormat, Group: id.Group, UUID: id.group().String(), Member: id.serverID(), Version: version,
-		Created: time.Now().UTC().Truncate(time.Second), Level: n.opts.GroupLevel(), FirstIndex: 1, LastIndex: last,
-		Lineage: n.Lineage(),
+		Format:     backupFormat,
+		Group:      id.Group,
+		UUID:       id.group().String(),
+		Member:     id.serverID(),
+		Version:    version,
+		Created:    time.Now().UTC().Truncate(time.Second),
+		Level:      n.opts.GroupLevel(),
+		FirstIndex: 1,
+		LastIndex:  last,
+		Lineage:    n.Lineage(),
 	}
 	if image != nil {
 		m.FirstIndex, m.FirstPosition = image.meta.index(), image.meta.position

@@ -244,7 +244,13 @@ func (r *Restorer) readHeader(src io.Reader, size int) ([]byte, error) {
 // the state.
 func (r *Restorer) Append(subs []byte, count int) error {
 	data := append(commitlog.AppendBatchHeader(nil, uint32(count), 0, 0), subs...)
-	return r.add(commitlog.Entry{Index: r.last.Index + 1, Term: r.last.Term, Type: uint8(raft.LogCommand), AppendedAt: time.Now(), Data: data})
+	return r.add(commitlog.Entry{
+		Index:      r.last.Index + 1,
+		Term:       r.last.Term,
+		Type:       uint8(raft.LogCommand),
+		AppendedAt: time.Now(),
+		Data:       data,
+	})
 }
 
 func (r *Restorer) add(e commitlog.Entry) error {

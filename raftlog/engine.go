@@ -150,9 +150,13 @@ func (e *engine) newInstance() (*instance, error) {
 	f := &fsm{applier: s.applier, log: s.log, history: s.history, fatal: e.fail, changed: e.applied.changed}
 	f.applied.Store(uint64(s.applier.Applied()))
 	logs := &logStore{
-		log: s.log, fatal: e.fail, overruled: e.fail, stuck: e.stuck,
-		space: e.space, follows: func() bool { r := current.Load(); return r != nil && r.State() != raft.Leader },
-		applied: func() offset.Index { return offset.Index(f.applied.Load()) },
+		log:       s.log,
+		fatal:     e.fail,
+		overruled: e.fail,
+		stuck:     e.stuck,
+		space:     e.space,
+		follows:   func() bool { r := current.Load(); return r != nil && r.State() != raft.Leader },
+		applied:   func() offset.Index { return offset.Index(f.applied.Load()) },
 		committed: func() offset.Index {
 			committed := s.applier.Applied()
 			if r := current.Load(); r != nil {

@@ -65,8 +65,15 @@ func newRestoring(o Options) (*restoring, error) {
 	}
 	r.opts.Flush = commitlog.FlushAsync // it is synced at the end
 	r.id = identity{
-		Version: 1, Name: o.Name, Group: o.Group, Instance: newUUID(),
-		UUID: newUUID(), ListHash: listHash(o.Peers), Founding: true, Recovering: true, Absent: o.Absent,
+		Version:    1,
+		Name:       o.Name,
+		Group:      o.Group,
+		Instance:   newUUID(),
+		UUID:       newUUID(),
+		ListHash:   listHash(o.Peers),
+		Founding:   true,
+		Recovering: true,
+		Absent:     o.Absent,
 	}
 	if err := vfs.MakeDir(o.FS, r.opts.Dir); err != nil {
 		return nil, err

@@ -92,7 +92,14 @@ type measurement struct {
 }
 
 func newSpaceWatch(o *Options, store *storage, logger hclog.Logger) *spaceWatch {
-	w := &spaceWatch{opts: o, store: store, logger: logger, due: wait.NewBell(), removed: wait.NewBell(), measuring: wait.NewLock()}
+	w := &spaceWatch{
+		opts:      o,
+		store:     store,
+		logger:    logger,
+		due:       wait.NewBell(),
+		removed:   wait.NewBell(),
+		measuring: wait.NewLock(),
+	}
 	w.last.Store(&measurement{})
 	return w
 }

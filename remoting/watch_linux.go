@@ -45,9 +45,14 @@ func openWatch(idleTimeout time.Duration) *watch {
 		return nil
 	}
 	_ = unix.SetNonblock(fd, true) // else NewFile leaves it out of the poller
-	w := &watch{idleTimeout: idleTimeout, fd: fd, epoll: os.NewFile(uintptr(fd), "epoll"), events: make([]unix.EpollEvent, wakesAtOnce),
-		ended:   make(chan struct{}),
-		resting: map[int32]*Conn{}}
+	w := &watch{
+		idleTimeout: idleTimeout,
+		fd:          fd,
+		epoll:       os.NewFile(uintptr(fd), "epoll"),
+		events:      make([]unix.EpollEvent, wakesAtOnce),
+		ended:       make(chan struct{}),
+		resting:     map[int32]*Conn{},
+	}
 	if w.socket, err = w.epoll.SyscallConn(); err != nil || w.epoll.SetReadDeadline(time.Time{}) != nil {
 		w.epoll.Close()
 		return nil

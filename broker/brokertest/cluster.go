@@ -171,7 +171,13 @@ func (c *Cluster) startNameServer(t testing.TB, logger hclog.Logger) error {
 		return err
 	}
 	t.Cleanup(func() { ln.Close() })
-	server, err := namesrv.New(namesrv.Options{Listener: ln, ReadyAfter: -1, Cluster: clusterName, Groups: []string{brokerName}, Logger: logger})
+	server, err := namesrv.New(namesrv.Options{
+		Listener:   ln,
+		ReadyAfter: -1,
+		Cluster:    clusterName,
+		Groups:     []string{brokerName},
+		Logger:     logger,
+	})
 	if err != nil {
 		return err
 	}
@@ -198,10 +204,24 @@ func (c *Cluster) startMembers(t testing.TB, size int, dir string, logger hclog.
 	cleanUp(t, "broker group", c.killAll)
 	for _, m := range c.members {
 		m.options = broker.Options{
-			Cluster: clusterName, Name: brokerName, Node: m.name, Advertise: m.clientPort.addr, Advertised: advertised,
-			NameServers: []string{c.NameServerAddr}, Dir: filepath.Join(dir, m.name), Logger: logger.Named(m.name),
-			AutoCreateTopic: true, AutoCreateGroup: true, FollowerReads: true, DefaultQueues: defaultQueues,
-			Raft: raftlog.Options{Peers: peers, SegmentBytes: 8 << 20, TailCacheBytes: 4 << 20, ReserveBytes: 8 << 20},
+			Cluster:         clusterName,
+			Name:            brokerName,
+			Node:            m.name,
+			Advertise:       m.clientPort.addr,
+			Advertised:      advertised,
+			NameServers:     []string{c.NameServerAddr},
+			Dir:             filepath.Join(dir, m.name),
+			Logger:          logger.Named(m.name),
+			AutoCreateTopic: true,
+			AutoCreateGroup: true,
+			FollowerReads:   true,
+			DefaultQueues:   defaultQueues,
+			Raft: raftlog.Options{
+				Peers:          peers,
+				SegmentBytes:   8 << 20,
+				TailCacheBytes: 4 << 20,
+				ReserveBytes:   8 << 20,
+			},
 		}
 		if err := m.start(); err != nil {
 			return fmt.Errorf("member %s: %w", m.name, err)
@@ -221,7 +241,11 @@ func (c *Cluster) startProxy(t testing.TB, logger hclog.Logger) error {
 	}
 	n := newNetwork()
 	t.Cleanup(n.disconnect)
-	server, err := proxy.New(proxy.Options{Listener: optionalTLSListener{n.listener(ln), config}, NameServers: []string{c.NameServerAddr}, Logger: logger})
+	server, err := proxy.New(proxy.Options{
+		Listener:    optionalTLSListener{n.listener(ln), config},
+		NameServers: []string{c.NameServerAddr},
+		Logger:      logger,
+	})
 	if err != nil {
 		return err
 	}

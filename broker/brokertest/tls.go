@@ -21,12 +21,19 @@ func selfSignedConfig() (*tls.Config, error) {
 		return nil, err
 	}
 	now := time.Now()
-	template := &x509.Certificate{Subject: pkix.Name{CommonName: "brokertest"}, NotBefore: now.Add(-time.Hour), NotAfter: now.AddDate(1, 0, 0)}
+	template := &x509.Certificate{
+		Subject:   pkix.Name{CommonName: "brokertest"},
+		NotBefore: now.Add(-time.Hour),
+		NotAfter:  now.AddDate(1, 0, 0),
+	}
 	certificate, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
 		return nil, err
 	}
-	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{certificate}, PrivateKey: key}}, NextProtos: []string{"h2"}}, nil
+	return &tls.Config{
+		Certificates: []tls.Certificate{{Certificate: [][]byte{certificate}, PrivateKey: key}},
+		NextProtos:   []string{"h2"},
+	}, nil
 }
 
 // optionalTLSListener accepts both TLS and plain text.

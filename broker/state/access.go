@@ -17,10 +17,16 @@ const LevelAccess = 5
 
 func init() {
 	registerCommands(
-		commandSpec{kind: KindPutAccess, name: "putAccess", level: LevelAccess, apply: (*machine).applyPutAccess,
-			priority: diskspace.Administrative,
-			payload:  "u64 version, strings name and text, an empty text removes",
-			onlyIf:   "the version is the present one, and there are at most 100,000 texts then", otherwise: "3; 4"},
+		commandSpec{
+			kind:      KindPutAccess,
+			name:      "putAccess",
+			level:     LevelAccess,
+			apply:     (*machine).applyPutAccess,
+			priority:  diskspace.Administrative,
+			payload:   "u64 version, strings name and text, an empty text removes",
+			onlyIf:    "the version is the present one, and there are at most 100,000 texts then",
+			otherwise: "3; 4",
+		},
 	)
 }
 
@@ -36,7 +42,12 @@ type Access struct {
 type accessTable struct{ atomic.Pointer[Access] }
 
 var accessOf = registerTable(
-	tableSpec{table: tableAccess, name: "access", key: "the name, or nothing for the version", value: "the text; u64 version"},
+	tableSpec{
+		table: tableAccess,
+		name:  "access",
+		key:   "the name, or nothing for the version",
+		value: "the text; u64 version",
+	},
 	func() *accessTable {
 		t := &accessTable{}
 		t.Store(&Access{Texts: map[string]string{}})

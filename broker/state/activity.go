@@ -58,7 +58,11 @@ func (s *State) ChangesSince(since Mark) *Changes {
 	m := s.live.Load()
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	c := &Changes{Until: Mark{m.activity, m.numbering(), m.meta.applied}, topics: map[uint32]bool{}, groups: map[string]bool{}}
+	c := &Changes{
+		Until:  Mark{m.activity, m.numbering(), m.meta.applied},
+		topics: map[uint32]bool{},
+		groups: map[string]bool{},
+	}
 	if !s.ready.Load() { // the queues appear empty
 		c.Until.activity = nil
 	}

@@ -214,18 +214,39 @@ const (
 
 func init() {
 	registerCommands(
-		commandSpec{kind: KindTakeMessages, name: "takeMessages", level: LevelLeases, apply: (*machine).applyTakeMessages,
-			priority: diskspace.Consuming, serves: inGroupAndTopic,
-			payload: "queue of a group, u32 generation, i64 fence, i64 lease in ms, u32 attempt, i64 first message; u32 count, for each message u32 distance from the first, u32 lane; u32 count, for each stretch that is passed u32 distance from the first, u32 length",
-			onlyIf:  "the group has an offset of this generation, and it is even; each message is in the queue, has not expired, is not done and not taken, or its lease is over, or that of this attempt; the fence is higher than its last one", otherwise: "3; 1"},
-		commandSpec{kind: KindSettleMessages, name: "settleMessages", level: LevelLeases, apply: (*machine).applySettleMessages,
-			priority: diskspace.Consuming, serves: inGroupAndTopic,
-			payload: "queue of a group; u32 count, for each message i64 queue offset, i64 fence",
-			onlyIf:  "each: the message is taken, with this fence", otherwise: "3 if one is not, the others are done; 1"},
-		commandSpec{kind: KindChangeLeases, name: "changeLeases", level: LevelLeases, apply: (*machine).applyChangeLeases,
-			priority: diskspace.Consuming, serves: inGroupAndTopic,
-			payload: "queue of a group, i64 new fence or 0 to keep it, i64 lease in ms, u8 the last delivery does not count; u32 count, for each message i64 queue offset, i64 fence",
-			onlyIf:  "each: the message is taken, with this fence, which is below the new one", otherwise: "3 if one is not, the others change; 1"},
+		commandSpec{
+			kind:      KindTakeMessages,
+			name:      "takeMessages",
+			level:     LevelLeases,
+			apply:     (*machine).applyTakeMessages,
+			priority:  diskspace.Consuming,
+			serves:    inGroupAndTopic,
+			payload:   "queue of a group, u32 generation, i64 fence, i64 lease in ms, u32 attempt, i64 first message; u32 count, for each message u32 distance from the first, u32 lane; u32 count, for each stretch that is passed u32 distance from the first, u32 length",
+			onlyIf:    "the group has an offset of this generation, and it is even; each message is in the queue, has not expired, is not done and not taken, or its lease is over, or that of this attempt; the fence is higher than its last one",
+			otherwise: "3; 1",
+		},
+		commandSpec{
+			kind:      KindSettleMessages,
+			name:      "settleMessages",
+			level:     LevelLeases,
+			apply:     (*machine).applySettleMessages,
+			priority:  diskspace.Consuming,
+			serves:    inGroupAndTopic,
+			payload:   "queue of a group; u32 count, for each message i64 queue offset, i64 fence",
+			onlyIf:    "each: the message is taken, with this fence",
+			otherwise: "3 if one is not, the others are done; 1",
+		},
+		commandSpec{
+			kind:      KindChangeLeases,
+			name:      "changeLeases",
+			level:     LevelLeases,
+			apply:     (*machine).applyChangeLeases,
+			priority:  diskspace.Consuming,
+			serves:    inGroupAndTopic,
+			payload:   "queue of a group, i64 new fence or 0 to keep it, i64 lease in ms, u8 the last delivery does not count; u32 count, for each message i64 queue offset, i64 fence",
+			onlyIf:    "each: the message is taken, with this fence, which is below the new one",
+			otherwise: "3 if one is not, the others change; 1",
+		},
 	)
 }
 

@@ -47,36 +47,86 @@ const LevelArchive = 11
 func init() {
 	const classes = "for each class u64 snapshot point of its interval, u8 class"
 	registerCommands(
-		commandSpec{kind: kindPutTier, name: "putTier", level: LevelArchive, apply: (*machine).applyPutTier,
+		commandSpec{
+			kind:      kindPutTier,
+			name:      "putTier",
+			level:     LevelArchive,
+			apply:     (*machine).applyPutTier,
 			priority:  diskspace.Essential,
 			payload:   "tier, u64 first snapshot point",
 			onlyIf:    "there is no archive, and the log begins at that snapshot point; or the archive has this name, and the owner is higher, or the same and read-only, or 0, which removes the archive",
-			otherwise: "3"},
-		commandSpec{kind: kindArchiveInterval, name: "archiveInterval", level: LevelArchive, apply: (*machine).applyArchiveInterval,
-			priority: diskspace.Essential,
-			payload:  "u64 term, archived interval", onlyIf: "the interval reaches from the end of the archive to a known snapshot point; the term is 0, or that of the entry and the interval is the owner's", otherwise: "3"},
-		commandSpec{kind: kindDropObjects, name: "dropObjects", level: LevelArchive, apply: (*machine).applyDropObjects,
-			priority: diskspace.Administrative,
-			payload:  classes, onlyIf: "each: the class is live", otherwise: "0, that class skipped"},
-		commandSpec{kind: kindForgetObjects, name: "forgetObjects", level: LevelArchive, apply: (*machine).applyForgetObjects,
-			priority: diskspace.Administrative,
-			payload:  classes, onlyIf: "each: the class was dropped", otherwise: "0, that class skipped"},
-		commandSpec{kind: kindSkipObject, name: "skipObject", level: LevelArchive, apply: (*machine).applySkipObject,
-			priority: diskspace.Essential,
-			payload:  "u64 snapshot point of the interval, u8 class, u32 number",
-			onlyIf:   "the class is live and has that data object, which is not skipped yet", otherwise: "3"},
-		commandSpec{kind: kindPutArchiveStarts, name: "putArchiveStarts", level: LevelArchive, apply: (*machine).applyPutArchiveStarts,
-			priority: diskspace.Essential,
-			payload:  "u64 first snapshot point; for each queue u32 topic id, i32 queue id, i64 ordinal",
-			onlyIf:   "there is no archive, and the log begins at that snapshot point", otherwise: "3"},
-		commandSpec{kind: kindMarkDamaged, name: "markDamaged", level: LevelSafeguards, apply: (*machine).applyMarkDamaged,
-			priority: diskspace.Essential,
-			payload:  "u32 owner, u64 term and u64 snapshot point of an interval",
-			onlyIf:   "that interval has a live class, and is still in the log", otherwise: "3"},
-		commandSpec{kind: kindReplaceInterval, name: "replaceInterval", level: LevelSafeguards, apply: (*machine).applyReplaceInterval,
-			priority: diskspace.Essential,
-			payload:  "archived interval", otherwise: "3",
-			onlyIf: "the interval with these bounds has a live class, and is still in the log; the new one is the owner's, from the term of the entry"},
+			otherwise: "3",
+		},
+		commandSpec{
+			kind:      kindArchiveInterval,
+			name:      "archiveInterval",
+			level:     LevelArchive,
+			apply:     (*machine).applyArchiveInterval,
+			priority:  diskspace.Essential,
+			payload:   "u64 term, archived interval",
+			onlyIf:    "the interval reaches from the end of the archive to a known snapshot point; the term is 0, or that of the entry and the interval is the owner's",
+			otherwise: "3",
+		},
+		commandSpec{
+			kind:      kindDropObjects,
+			name:      "dropObjects",
+			level:     LevelArchive,
+			apply:     (*machine).applyDropObjects,
+			priority:  diskspace.Administrative,
+			payload:   classes,
+			onlyIf:    "each: the class is live",
+			otherwise: "0, that class skipped",
+		},
+		commandSpec{
+			kind:      kindForgetObjects,
+			name:      "forgetObjects",
+			level:     LevelArchive,
+			apply:     (*machine).applyForgetObjects,
+			priority:  diskspace.Administrative,
+			payload:   classes,
+			onlyIf:    "each: the class was dropped",
+			otherwise: "0, that class skipped",
+		},
+		commandSpec{
+			kind:      kindSkipObject,
+			name:      "skipObject",
+			level:     LevelArchive,
+			apply:     (*machine).applySkipObject,
+			priority:  diskspace.Essential,
+			payload:   "u64 snapshot point of the interval, u8 class, u32 number",
+			onlyIf:    "the class is live and has that data object, which is not skipped yet",
+			otherwise: "3",
+		},
+		commandSpec{
+			kind:      kindPutArchiveStarts,
+			name:      "putArchiveStarts",
+			level:     LevelArchive,
+			apply:     (*machine).applyPutArchiveStarts,
+			priority:  diskspace.Essential,
+			payload:   "u64 first snapshot point; for each queue u32 topic id, i32 queue id, i64 ordinal",
+			onlyIf:    "there is no archive, and the log begins at that snapshot point",
+			otherwise: "3",
+		},
+		commandSpec{
+			kind:      kindMarkDamaged,
+			name:      "markDamaged",
+			level:     LevelSafeguards,
+			apply:     (*machine).applyMarkDamaged,
+			priority:  diskspace.Essential,
+			payload:   "u32 owner, u64 term and u64 snapshot point of an interval",
+			onlyIf:    "that interval has a live class, and is still in the log",
+			otherwise: "3",
+		},
+		commandSpec{
+			kind:      kindReplaceInterval,
+			name:      "replaceInterval",
+			level:     LevelSafeguards,
+			apply:     (*machine).applyReplaceInterval,
+			priority:  diskspace.Essential,
+			payload:   "archived interval",
+			otherwise: "3",
+			onlyIf:    "the interval with these bounds has a live class, and is still in the log; the new one is the owner's, from the term of the entry",
+		},
 	)
 }
 
@@ -215,8 +265,12 @@ func (m *machine) firstArchivedLocked(k consumequeue.Key) offset.Queue {
 type archiveTable struct{ atomic.Pointer[Archive] }
 
 var archiveOf = registerTable(
-	tableSpec{table: tableArchive, name: "archive", key: "nothing; or u64 snapshot point of an interval",
-		value: "tier, u64 index of the first putTier, i64 group time of the last change of owner, u64 newest archived snapshot point, i64 end of its record; archived interval"},
+	tableSpec{
+		table: tableArchive,
+		name:  "archive",
+		key:   "nothing; or u64 snapshot point of an interval",
+		value: "tier, u64 index of the first putTier, i64 group time of the last change of owner, u64 newest archived snapshot point, i64 end of its record; archived interval",
+	},
 	func() *archiveTable { return &archiveTable{} })
 
 func (t *archiveTable) restore(k, v reader) bool {
@@ -306,8 +360,12 @@ func (m *machine) isUnarchived(boundary offset.Index) bool {
 type archiveStartTable map[consumequeue.Key]offset.Queue
 
 var archiveStartsOf = registerTable(
-	tableSpec{table: tableArchiveStarts, name: "archiveStarts", key: "u32 topic id, i32 queue id",
-		value: "i64 ordinal with which the queue begins in the archive"},
+	tableSpec{
+		table: tableArchiveStarts,
+		name:  "archiveStarts",
+		key:   "u32 topic id, i32 queue id",
+		value: "i64 ordinal with which the queue begins in the archive",
+	},
 	func() archiveStartTable { return archiveStartTable{} })
 
 func (t archiveStartTable) restore(k, v reader) bool {
@@ -393,7 +451,13 @@ func (m *machine) applyPutTier(e entry, payload []byte, r *raftlog.Result) {
 	switch r.Code = resultOf(p.ok(), holds); {
 	case r.Code != OK:
 	case old == nil:
-		m.storeArchive(&Archive{Tier: t, Created: e.Index, OwnedSince: m.meta.groupTime, Boundary: from, End: m.meta.retainedEnd})
+		m.storeArchive(&Archive{
+			Tier:       t,
+			Created:    e.Index,
+			OwnedSince: m.meta.groupTime,
+			Boundary:   from,
+			End:        m.meta.retainedEnd,
+		})
 	case t.Owner == 0:
 		m.removeArchive(old)
 	default:

@@ -33,10 +33,16 @@ const (
 )
 
 func init() {
-	registerCommands(commandSpec{kind: kindCarryMessage, name: "carryMessage", level: LevelHardening, apply: (*machine).applyCarryMessage,
-		priority: diskspace.Essential,
-		payload:  "as copySurvivor: i64 ordinal, i64 0 for a first copy or -1, i64 position and i64 group time of the original, u32 low bits of that position, message",
-		onlyIf:   "the ordinal is below the queue's end; with -1, it has a copy", otherwise: "3"})
+	registerCommands(commandSpec{
+		kind:      kindCarryMessage,
+		name:      "carryMessage",
+		level:     LevelHardening,
+		apply:     (*machine).applyCarryMessage,
+		priority:  diskspace.Essential,
+		payload:   "as copySurvivor: i64 ordinal, i64 0 for a first copy or -1, i64 position and i64 group time of the original, u32 low bits of that position, message",
+		onlyIf:    "the ordinal is below the queue's end; with -1, it has a copy",
+		otherwise: "3",
+	})
 }
 
 var carriedOf = registerTable(

@@ -32,15 +32,36 @@ const (
 
 func init() {
 	registerCommands(
-		commandSpec{kind: kindPutCatalog, name: "putCatalog", level: LevelCatalog, apply: (*machine).applyPutCatalog,
-			priority: diskspace.Administrative,
-			payload:  "catalog position, u32 count, catalog records", onlyIf: "the version in the position is the catalog's", otherwise: "3"},
-		commandSpec{kind: kindSyncCatalog, name: "syncCatalog", level: LevelCatalog, apply: (*machine).applySyncCatalog,
-			priority: diskspace.Administrative,
-			payload:  "catalog position, u32 count, catalog records", onlyIf: "the version in the position is the copy's", otherwise: "3"},
-		commandSpec{kind: kindSeedCatalog, name: "seedCatalog", level: LevelSafeguards, apply: (*machine).applySeedCatalog,
-			priority: diskspace.Administrative,
-			payload:  "catalog position, u32 count, catalog records", onlyIf: "the version in the position is the catalog's", otherwise: "3"},
+		commandSpec{
+			kind:      kindPutCatalog,
+			name:      "putCatalog",
+			level:     LevelCatalog,
+			apply:     (*machine).applyPutCatalog,
+			priority:  diskspace.Administrative,
+			payload:   "catalog position, u32 count, catalog records",
+			onlyIf:    "the version in the position is the catalog's",
+			otherwise: "3",
+		},
+		commandSpec{
+			kind:      kindSyncCatalog,
+			name:      "syncCatalog",
+			level:     LevelCatalog,
+			apply:     (*machine).applySyncCatalog,
+			priority:  diskspace.Administrative,
+			payload:   "catalog position, u32 count, catalog records",
+			onlyIf:    "the version in the position is the copy's",
+			otherwise: "3",
+		},
+		commandSpec{
+			kind:      kindSeedCatalog,
+			name:      "seedCatalog",
+			level:     LevelSafeguards,
+			apply:     (*machine).applySeedCatalog,
+			priority:  diskspace.Administrative,
+			payload:   "catalog position, u32 count, catalog records",
+			onlyIf:    "the version in the position is the catalog's",
+			otherwise: "3",
+		},
 	)
 }
 
@@ -92,8 +113,12 @@ var (
 
 func registerRecordTable(number uint8, name string) func(*machine) *recordTable {
 	return registerTable(
-		tableSpec{table: number, name: name, key: "nothing; or string kind, string scope, string name",
-			value: "catalog position; of a record u64 revision, u64 created, u32 length, value"},
+		tableSpec{
+			table: number,
+			name:  name,
+			key:   "nothing; or string kind, string scope, string name",
+			value: "catalog position; of a record u64 revision, u64 created, u32 length, value",
+		},
 		func() *recordTable {
 			return &recordTable{number: number, byName: map[catalogSection]map[string]*CatalogRecord{}}
 		})
@@ -108,7 +133,13 @@ func appendCatalogPosition(dst []byte, p CatalogPosition) []byte {
 }
 
 func (r *reader) catalogPosition() CatalogPosition {
-	return CatalogPosition{Epoch: string(r.name()), Lineage: r.string(), Revision: r.uint64(), Horizon: r.uint64(), Version: r.uint64()}
+	return CatalogPosition{
+		Epoch:    string(r.name()),
+		Lineage:  r.string(),
+		Revision: r.uint64(),
+		Horizon:  r.uint64(),
+		Version:  r.uint64(),
+	}
 }
 
 func appendCatalogKey(dst []byte, k CatalogKey) []byte {

@@ -34,14 +34,26 @@ const (
 
 func init() {
 	registerCommands(
-		commandSpec{kind: kindCopySurvivor, name: "copySurvivor", level: LevelTopicKinds, apply: (*machine).applyCopySurvivor,
-			priority: diskspace.Essential,
-			payload:  "i64 ordinal, i64 horizon or -1, i64 ordinal of the survivor that it replaces or -1, i64 group time since which a tombstone ages or 0, u32 hash of the key, message",
-			onlyIf:   "the horizon is the present one, and the ordinal is between it and the queue's end; or, with -1, the ordinal is that of a survivor", otherwise: "3"},
-		commandSpec{kind: kindDropMessages, name: "dropMessages", level: LevelTopicKinds, apply: (*machine).applyDropMessages,
-			priority: diskspace.Essential,
-			payload:  "u32 topic id, i32 queue id, i64 first ordinal, i64 next ordinal",
-			onlyIf:   "the ordinals begin at the horizon and are in the queue, or are that of one survivor", otherwise: "3"},
+		commandSpec{
+			kind:      kindCopySurvivor,
+			name:      "copySurvivor",
+			level:     LevelTopicKinds,
+			apply:     (*machine).applyCopySurvivor,
+			priority:  diskspace.Essential,
+			payload:   "i64 ordinal, i64 horizon or -1, i64 ordinal of the survivor that it replaces or -1, i64 group time since which a tombstone ages or 0, u32 hash of the key, message",
+			onlyIf:    "the horizon is the present one, and the ordinal is between it and the queue's end; or, with -1, the ordinal is that of a survivor",
+			otherwise: "3",
+		},
+		commandSpec{
+			kind:      kindDropMessages,
+			name:      "dropMessages",
+			level:     LevelTopicKinds,
+			apply:     (*machine).applyDropMessages,
+			priority:  diskspace.Essential,
+			payload:   "u32 topic id, i32 queue id, i64 first ordinal, i64 next ordinal",
+			onlyIf:    "the ordinals begin at the horizon and are in the queue, or are that of one survivor",
+			otherwise: "3",
+		},
 	)
 }
 
@@ -51,8 +63,12 @@ type survivorTable struct {
 }
 
 var survivorsOf = registerTable(
-	tableSpec{table: tableSurvivors, name: "survivors", key: "u32 topic id, i32 queue id; for a page also i64 ordinal at which it begins",
-		value: "i64 first ordinal, i64 horizon, for each mark i64 position and i64 next ordinal; page of survivors"},
+	tableSpec{
+		table: tableSurvivors,
+		name:  "survivors",
+		key:   "u32 topic id, i32 queue id; for a page also i64 ordinal at which it begins",
+		value: "i64 first ordinal, i64 horizon, for each mark i64 position and i64 next ordinal; page of survivors",
+	},
 	func() *survivorTable { return &survivorTable{table: tableSurvivors} })
 
 func (t *survivorTable) restore(k, v reader) bool                   { return t.Restore(k.src, v.src) }
@@ -132,8 +148,13 @@ func appendCopy(dst []byte, kind Kind, c *SurvivorCopy) []byte {
 // decodeCopySurvivor leaves IndexHashes empty. Stored aliases the payload.
 func decodeCopySurvivor(b []byte) (c SurvivorCopy, p messagePayload, ok bool) {
 	r := reader{src: b}
-	c = SurvivorCopy{Ordinal: offset.Queue(r.int64()), Horizon: offset.Queue(r.int64()), Replaces: offset.Queue(r.int64()),
-		AgesSince: r.int64(), KeyHash: r.uint32()}
+	c = SurvivorCopy{
+		Ordinal:   offset.Queue(r.int64()),
+		Horizon:   offset.Queue(r.int64()),
+		Replaces:  offset.Queue(r.int64()),
+		AgesSince: r.int64(),
+		KeyHash:   r.uint32(),
+	}
 	p, ok = decodeMessage(r.src)
 	c.Queue, c.TagsCode, c.StoreTime, c.Stored = p.key, p.tagsCode, p.storeTime, p.stored
 	p.copyHeader = b[:len(b)-len(r.src)]
@@ -142,8 +163,13 @@ func decodeCopySurvivor(b []byte) (c SurvivorCopy, p messagePayload, ok bool) {
 
 // survivor returns the table's entry for c, whose command has the given position and payload.
 func (c *SurvivorCopy) survivor(at offset.Physical, payload []byte) compacted.Survivor {
-	return compacted.Survivor{Ordinal: c.Ordinal, Position: at, TagsCode: c.TagsCode,
-		Size: uint32(commitlog.SubRecordHeaderSize + len(payload)), KeyHash: c.KeyHash}
+	return compacted.Survivor{
+		Ordinal:  c.Ordinal,
+		Position: at,
+		TagsCode: c.TagsCode,
+		Size:     uint32(commitlog.SubRecordHeaderSize + len(payload)),
+		KeyHash:  c.KeyHash,
+	}
 }
 
 func (m *machine) applyCopySurvivor(_ entry, payload []byte, r *raftlog.Result) {
@@ -164,7 +190,10 @@ func AppendDropMessages(dst []byte, k consumequeue.Key, ordinals offset.Range) [
 
 func (m *machine) applyDropMessages(_ entry, payload []byte, r *raftlog.Result) {
 	p := reader{src: payload}
-	k, ordinals := consumequeue.Key{Topic: p.uint32(), Queue: p.int32()}, offset.Range{Min: offset.Queue(p.int64()), Max: offset.Queue(p.int64())}
+	k, ordinals := consumequeue.Key{Topic: p.uint32(), Queue: p.int32()}, offset.Range{
+		Min: offset.Queue(p.int64()),
+		Max: offset.Queue(p.int64()),
+	}
 	r.Code = resultOf(p.ok(), p.ok() && ordinals.Max <= m.queues.Next(k) && survivorsOf(m).Drop(k, ordinals))
 }
 

@@ -66,8 +66,12 @@ const (
 )
 
 var dedupOf = registerTable(
-	tableSpec{table: tableDedup, name: "dedup, in state.db only", key: "u32 topic id, i64 position of the first message of a generation, u32 number of the block",
-		value: "i64 store time of that message, i64 store time at which the generation expires; for each send u64 fingerprint, i64 position"},
+	tableSpec{
+		table: tableDedup,
+		name:  "dedup, in state.db only",
+		key:   "u32 topic id, i64 position of the first message of a generation, u32 number of the block",
+		value: "i64 store time of that message, i64 store time at which the generation expires; for each send u64 fingerprint, i64 position",
+	},
 	func() *dedupIndex {
 		return &dedupIndex{entriesMax: DedupEntriesMax, topics: map[uint32][]*generation{}}
 	})

@@ -19,9 +19,16 @@ const LevelEvents = featurelevel.Events
 
 func init() {
 	registerCommands(
-		commandSpec{kind: KindNoteEvent, name: "noteEvent", level: LevelEvents, apply: (*machine).applyNoteEvent,
-			priority: diskspace.Consuming,
-			payload:  "event", onlyIf: "no event that is kept has its id", otherwise: "3"},
+		commandSpec{
+			kind:      KindNoteEvent,
+			name:      "noteEvent",
+			level:     LevelEvents,
+			apply:     (*machine).applyNoteEvent,
+			priority:  diskspace.Consuming,
+			payload:   "event",
+			onlyIf:    "no event that is kept has its id",
+			otherwise: "3",
+		},
 	)
 }
 

@@ -32,11 +32,16 @@ const KindExpireQueues Kind = 30
 const LevelExpire = 11
 
 func init() {
-	registerCommands(commandSpec{kind: KindExpireQueues, name: "expireQueues", level: LevelExpire, apply: (*machine).applyExpireQueues,
+	registerCommands(commandSpec{
+		kind:      KindExpireQueues,
+		name:      "expireQueues",
+		level:     LevelExpire,
+		apply:     (*machine).applyExpireQueues,
 		priority:  diskspace.Essential,
 		payload:   "i64 counter of the topics' version; for each queue u32 topic id, i32 queue id, i64 first ordinal",
 		onlyIf:    "the counter is the present one; each: the ordinal is above the present first ordinal and not beyond the queue's end. It stops at a leased or pending message, in a compacted queue at the horizon",
-		otherwise: "3; 0, that queue skipped"})
+		otherwise: "3; 0, that queue skipped",
+	})
 }
 
 const tableFirstOrdinals uint8 = 20
@@ -50,7 +55,12 @@ type firstOrdinalTable struct {
 }
 
 var firstOrdinalsOf = registerTable(
-	tableSpec{table: tableFirstOrdinals, name: "firstOrdinals", key: "u32 topic id, i32 queue id", value: "i64 ordinal of the first message that has not expired"},
+	tableSpec{
+		table: tableFirstOrdinals,
+		name:  "firstOrdinals",
+		key:   "u32 topic id, i32 queue id",
+		value: "i64 ordinal of the first message that has not expired",
+	},
 	func() *firstOrdinalTable { return &firstOrdinalTable{queues: map[consumequeue.Key]offset.Queue{}} })
 
 func (t *firstOrdinalTable) restore(k, v reader) bool {
@@ -135,7 +145,10 @@ func decodeExpireQueues(b []byte) (topicCounter int64, all []Expiry, ok bool) {
 	r := reader{src: b}
 	topicCounter = r.int64()
 	for len(r.src) > 0 {
-		all = append(all, Expiry{Queue: consumequeue.Key{Topic: r.uint32(), Queue: r.int32()}, First: offset.Queue(r.int64())})
+		all = append(all, Expiry{
+			Queue: consumequeue.Key{Topic: r.uint32(), Queue: r.int32()},
+			First: offset.Queue(r.int64()),
+		})
 	}
 	return topicCounter, all, r.ok()
 }
@@ -297,27 +310,47 @@ const (
 
 func init() {
 	registerCommands(
-		commandSpec{kind: KindHideQueues, name: "hideQueues", level: LevelSafeguards, apply: (*machine).applyHideQueues,
+		commandSpec{
+			kind:      KindHideQueues,
+			name:      "hideQueues",
+			level:     LevelSafeguards,
+			apply:     (*machine).applyHideQueues,
 			priority:  diskspace.Essential,
 			payload:   "as expireQueues; an ordinal that is not above the first ordinal reveals the queue",
 			onlyIf:    "the counter is the present one; each: the ordinal is not beyond the queue's end. It stops at a leased or pending message",
-			otherwise: "3; 0, that queue skipped"},
-		commandSpec{kind: KindNoteRetention, name: "noteRetention", level: LevelSafeguards, apply: (*machine).applyNoteRetention,
-			priority: diskspace.Essential,
-			payload:  "i64 retention of the broker group, the largest value for unlimited; i64 undo period; both in ns",
-			onlyIf:   "the retention is positive and the period is not negative", otherwise: "4"})
+			otherwise: "3; 0, that queue skipped",
+		},
+		commandSpec{
+			kind:      KindNoteRetention,
+			name:      "noteRetention",
+			level:     LevelSafeguards,
+			apply:     (*machine).applyNoteRetention,
+			priority:  diskspace.Essential,
+			payload:   "i64 retention of the broker group, the largest value for unlimited; i64 undo period; both in ns",
+			onlyIf:    "the retention is positive and the period is not negative",
+			otherwise: "4",
+		})
 }
 
 var hiddenOf = registerTable(
-	tableSpec{table: tableHidden, name: "hidden", key: "u32 topic id, i32 queue id", value: "i64 ordinal of the first message that is not hidden"},
+	tableSpec{
+		table: tableHidden,
+		name:  "hidden",
+		key:   "u32 topic id, i32 queue id",
+		value: "i64 ordinal of the first message that is not hidden",
+	},
 	func() *firstOrdinalTable { return &firstOrdinalTable{queues: map[consumequeue.Key]offset.Queue{}} })
 
 type retentionTable struct{ undo.Table }
 
 var retentionsOf = registerTable(
-	tableSpec{table: tableRetentions, name: "retentions", key: "u32 topic id, all ones for the broker group",
+	tableSpec{
+		table: tableRetentions,
+		name:  "retentions",
+		key:   "u32 topic id, all ones for the broker group",
 		value: "i64 noted retention and i64 undo period of the broker group, in ns; i64 group time at which a topic was created with a retention, " +
-			"or 0; up to 8 times i64 former retention in ns and i64 group time of its replacement"},
+			"or 0; up to 8 times i64 former retention in ns and i64 group time of its replacement",
+	},
 	func() *retentionTable { return &retentionTable{} })
 
 func (t *retentionTable) restore(k, v reader) bool {

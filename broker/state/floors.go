@@ -27,7 +27,12 @@ const levelFloors = 2
 type floorTable map[string]floor
 
 var floorsOf = registerTable(
-	tableSpec{table: tableFloors, name: "floors", key: "the name of a topic that was deleted", value: "i64 next offset, i64 wall time of the deletion (ms)"},
+	tableSpec{
+		table: tableFloors,
+		name:  "floors",
+		key:   "the name of a topic that was deleted",
+		value: "i64 next offset, i64 wall time of the deletion (ms)",
+	},
 	func() floorTable { return floorTable{} })
 
 func (t floorTable) restore(k, v reader) bool {

@@ -20,8 +20,12 @@ const (
 
 func init() {
 	registerCommands(commandSpec{
-		kind: kindChangeInstances, name: "changeInstances", level: LevelSafeguards, apply: (*machine).applyChangeInstances,
-		priority: diskspace.Consuming, serves: inGroupAndTopic,
+		kind:      kindChangeInstances,
+		name:      "changeInstances",
+		level:     LevelSafeguards,
+		apply:     (*machine).applyChangeInstances,
+		priority:  diskspace.Consuming,
+		serves:    inGroupAndTopic,
 		payload:   "queue of a group, u8 operation, fields encoded as in table 42. 1 begin a reset: id, offset, first retained offset, awaited instances, end of the queue, request hash, term. 2 follow it, 3 follow it by broadcast: id, instance. 4 count skips: generation, first retained offset, offsets, skipping and subscribing instances. 5 add, 6 remove a filter: type, expression. 7 forget skips: count. From level 14 on, 8 bind: bindings; 9 release: client ids. From level 16 on, 10 set the place",
 		onlyIf:    "1: the id is not that of the latest reset; 2, 3: it is; 4: the generation is the present one; 5: there are at most 32 filters then",
 		otherwise: "3; 1",
@@ -31,8 +35,12 @@ func init() {
 type instanceTable struct{ instances.Table }
 
 var instancesOf = registerTable(
-	tableSpec{table: tableInstances, name: "instances", key: "string group, string topic, i32 queue id or -1 for filters and bindings",
-		value: "signed varints, which also give the lengths of texts and lists. Reset: id, offset, awaited instances, instances that followed, end of the guard in group time (ms), end of the queue, request hash, term, time (ms). Skips: count, first and last offset, time of the last count, skipping and subscribing instances. Filters: each a type and an expression. Bindings, left out if there are none: each a client id, a host and the time of its first reset (ms). From level 16 on, the place of a broadcasting instance, left out if it has none: when it joined (ms), when it was removed for absence or 0, and its offsets then"},
+	tableSpec{
+		table: tableInstances,
+		name:  "instances",
+		key:   "string group, string topic, i32 queue id or -1 for filters and bindings",
+		value: "signed varints, which also give the lengths of texts and lists. Reset: id, offset, awaited instances, instances that followed, end of the guard in group time (ms), end of the queue, request hash, term, time (ms). Skips: count, first and last offset, time of the last count, skipping and subscribing instances. Filters: each a type and an expression. Bindings, left out if there are none: each a client id, a host and the time of its first reset (ms). From level 16 on, the place of a broadcasting instance, left out if it has none: when it joined (ms), when it was removed for absence or 0, and its offsets then",
+	},
 	func() instanceTable { return instanceTable{instances.Table{}} })
 
 func (r *reader) instancesKey() instances.Key {

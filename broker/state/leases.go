@@ -30,8 +30,12 @@ type leaseTable struct {
 }
 
 var leasesOf = registerTable(
-	tableSpec{table: tableLeases, name: "leases", key: "string group, string topic, i32 queue id, i64 number of a block of 256 queue offsets",
-		value: "32 bytes, a bit for each message that is done; then for each that is taken u8 place in the block, u16 count of deliveries, u32 lane, u32 attempt, i64 fence, i64 end of the lease in group time (ms), from level 13 on plus 2^62 once changeLeases has given it a new fence"},
+	tableSpec{
+		table: tableLeases,
+		name:  "leases",
+		key:   "string group, string topic, i32 queue id, i64 number of a block of 256 queue offsets",
+		value: "32 bytes, a bit for each message that is done; then for each that is taken u8 place in the block, u16 count of deliveries, u32 lane, u32 attempt, i64 fence, i64 end of the lease in group time (ms), from level 13 on plus 2^62 once changeLeases has given it a new fence",
+	},
 	func() *leaseTable { return &leaseTable{groups: map[string]map[topicQueue]*leases{}} })
 
 // leases are those of one queue.
@@ -86,7 +90,12 @@ func (t *leaseTable) make(group, topic string, queue int32) *leases {
 	}
 	l := of[topicQueue{topic, queue}]
 	if l == nil {
-		l = &leases{key: offsetKey(group, topic, queue), blocks: map[int64]*leaseBlock{}, changed: map[int64]bool{}, lastRewind: t.rewinds}
+		l = &leases{
+			key:        offsetKey(group, topic, queue),
+			blocks:     map[int64]*leaseBlock{},
+			changed:    map[int64]bool{},
+			lastRewind: t.rewinds,
+		}
 		of[topicQueue{topic, queue}] = l
 	}
 	return l
@@ -98,7 +107,14 @@ func (t *leaseTable) restore(k, v reader) bool {
 	b := &leaseBlock{settled: v.blockSet()}
 	b.notFresh = b.settled
 	for len(v.src) > 0 {
-		one := lease{place: v.uint8(), deliveries: v.uint16(), lane: v.uint32(), attempt: v.uint32(), fence: v.int64(), until: v.int64()}
+		one := lease{
+			place:      v.uint8(),
+			deliveries: v.uint16(),
+			lane:       v.uint32(),
+			attempt:    v.uint32(),
+			fence:      v.int64(),
+			until:      v.int64(),
+		}
 		if one.until >= deferredBit {
 			one.until, one.deferred = one.until-deferredBit, true
 		}

@@ -20,7 +20,14 @@ type Lease struct {
 }
 
 func (l *lease) toLease(message offset.Queue) Lease {
-	return Lease{Message: message, Fence: l.fence, Until: l.until, Deliveries: int(l.deliveries), Lane: l.lane, Attempt: l.attempt}
+	return Lease{
+		Message:    message,
+		Fence:      l.fence,
+		Until:      l.until,
+		Deliveries: int(l.deliveries),
+		Lane:       l.lane,
+		Attempt:    l.attempt,
+	}
 }
 
 // leases calls do with those of a queue, if there are any.

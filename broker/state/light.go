@@ -24,12 +24,19 @@ const tableLight uint8 = 23
 
 func init() {
 	command := func(kind uint8, name, payload, onlyIf, otherwise string) commandSpec {
-		return commandSpec{kind: Kind(kind), name: name, level: LevelTopicKinds, payload: payload, onlyIf: onlyIf, otherwise: otherwise,
-			priority: diskspace.Consuming,
-			serves:   func(payload []byte, h logHolder) bool { return h.group != "" && light.HasGroup(kind, payload, h.group) },
+		return commandSpec{
+			kind:      Kind(kind),
+			name:      name,
+			level:     LevelTopicKinds,
+			payload:   payload,
+			onlyIf:    onlyIf,
+			otherwise: otherwise,
+			priority:  diskspace.Consuming,
+			serves:    func(payload []byte, h logHolder) bool { return h.group != "" && light.HasGroup(kind, payload, h.group) },
 			apply: func(m *machine, e entry, payload []byte, r *raftlog.Result) {
 				r.Code, r.Detail = lightOf(m).Apply(m.lightEntry(&e), kind, payload)
-			}}
+			},
+		}
 	}
 	const deliveries = "for each message varint offset, varint fence"
 	registerCommands(
@@ -49,7 +56,12 @@ func init() {
 type lightTable struct{ *light.Table }
 
 var lightOf = registerTable(
-	tableSpec{table: tableLight, name: "light", key: "u8 part, and the key within it", value: "see [light queues](#light-queues)"},
+	tableSpec{
+		table: tableLight,
+		name:  "light",
+		key:   "u8 part, and the key within it",
+		value: "see [light queues](#light-queues)",
+	},
 	func() *lightTable { return &lightTable{} }) // newMachine completes it
 
 func (t *lightTable) restore(k, v reader) bool                   { return t.Restore(k.src, v.src) }
@@ -262,7 +274,15 @@ type LightPop struct {
 func (rd MessageReader) PlanLightPop(pop LightPop) (take light.Take, b LightBatch, err error) {
 	q, c, _ := rd.state.Light().Consumer(pop.Queue, pop.Group)
 	again, room := c.Deliverable(pop.GroupTime, pop.Ordered, pop.Attempt)
-	take = light.Take{Queue: pop.Queue, Group: pop.Group, Ordered: pop.Ordered, Attempt: pop.Attempt, Fence: 1, From: c.Next, To: c.Next}
+	take = light.Take{
+		Queue:   pop.Queue,
+		Group:   pop.Group,
+		Ordered: pop.Ordered,
+		Attempt: pop.Attempt,
+		Fence:   1,
+		From:    c.Next,
+		To:      c.Next,
+	}
 	b.Queue = q
 	for _, l := range again {
 		before := len(b.Messages)

@@ -16,8 +16,12 @@ const (
 
 func init() {
 	registerCommands(commandSpec{
-		kind: kindChangeLiteSubscriptions, name: "changeLiteSubscriptions", level: LevelTopicKinds, apply: (*machine).applyChangeLiteSubscriptions,
-		priority: diskspace.Consuming, serves: inGroup,
+		kind:      kindChangeLiteSubscriptions,
+		name:      "changeLiteSubscriptions",
+		level:     LevelTopicKinds,
+		apply:     (*machine).applyChangeLiteSubscriptions,
+		priority:  diskspace.Consuming,
+		serves:    inGroup,
 		payload:   "string group, string client id, u8 flags (1 remove all, 2 exclusive, 4 take over), u32 quota, names to add, names to remove; each list is a u32 count and strings in order",
 		onlyIf:    "it does not take the client above its quota, nor the table above 4,000,000 names",
 		otherwise: "3",
@@ -27,8 +31,12 @@ func init() {
 type liteSubscriptionTable struct{ *litesub.Table }
 
 var liteSubscriptionsOf = registerTable(
-	tableSpec{table: tableLiteSubscriptions, name: "lite subscriptions", key: "string group, string client id",
-		value: "subscribed names, evicted names; lists as in kind 47"},
+	tableSpec{
+		table: tableLiteSubscriptions,
+		name:  "lite subscriptions",
+		key:   "string group, string client id",
+		value: "subscribed names, evicted names; lists as in kind 47",
+	},
 	func() liteSubscriptionTable { return liteSubscriptionTable{litesub.New()} })
 
 func (t liteSubscriptionTable) restore(k, v reader) bool { return t.Restore(k.src, v.src) }

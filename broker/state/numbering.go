@@ -50,8 +50,12 @@ const tableRenumberings uint8 = 17
 type numberingTable struct{ atomic.Pointer[numbering] }
 
 var numberingOf = registerTable(
-	tableSpec{table: tableRenumberings, name: "renumberings", key: "nothing; or u32 topic id, i32 queue id",
-		value: "for each renumbering i64 base, i64 position of its entry, i64 wall time of the entry before (µs); of a queue, for each of the latest renumberings i64 next ordinal"},
+	tableSpec{
+		table: tableRenumberings,
+		name:  "renumberings",
+		key:   "nothing; or u32 topic id, i32 queue id",
+		value: "for each renumbering i64 base, i64 position of its entry, i64 wall time of the entry before (µs); of a queue, for each of the latest renumberings i64 next ordinal",
+	},
 	func() *numberingTable {
 		t := &numberingTable{}
 		t.Store(&numbering{ends: newTable[uint32, queueEnds]()})
@@ -62,7 +66,11 @@ func (t *numberingTable) restore(k, v reader) bool {
 	n := t.Load()
 	if len(k.src) == 0 {
 		for len(v.src) > 0 && !v.bad {
-			n.steps = append(n.steps, renumbering{base: offset.Queue(v.int64()), position: offset.Physical(v.int64()), lastWrite: offset.Queue(v.int64())})
+			n.steps = append(n.steps, renumbering{
+				base:      offset.Queue(v.int64()),
+				position:  offset.Physical(v.int64()),
+				lastWrite: offset.Queue(v.int64()),
+			})
 		}
 		return v.ok()
 	}
@@ -210,9 +218,15 @@ const KindRenumberQueues Kind = 27
 const LevelRenumber = 9
 
 func init() {
-	registerCommands(commandSpec{kind: KindRenumberQueues, name: "renumberQueues", level: LevelRenumber, apply: (*machine).applyRenumberQueues,
+	registerCommands(commandSpec{
+		kind:     KindRenumberQueues,
+		name:     "renumberQueues",
+		level:    LevelRenumber,
+		apply:    (*machine).applyRenumberQueues,
 		priority: diskspace.Consuming,
-		payload:  "i64 wall time (µs)", onlyIf: "always"})
+		payload:  "i64 wall time (µs)",
+		onlyIf:   "always",
+	})
 }
 
 // wrongClockMargin is added to the highest offset when the clock is behind that offset and so cannot be the base.
@@ -258,7 +272,11 @@ func (m *machine) applyRenumberQueues(e entry, payload []byte, r *raftlog.Result
 	if clock < highest {
 		clock = highest + wrongClockMargin
 	}
-	step := renumbering{base: roundUpToBlock(clock), position: e.Position, lastWrite: min(offset.Queue(m.meta.wallTime)*1000, clock)}
+	step := renumbering{
+		base:      roundUpToBlock(clock),
+		position:  e.Position,
+		lastWrite: min(offset.Queue(m.meta.wallTime)*1000, clock),
+	}
 	next.steps = append(slices.Clone(old.steps), step)
 	m.putRecord(tableRenumberings, "", stepsValue(next.steps))
 	m.shiftConsumersLocked(old, next)

@@ -69,7 +69,13 @@ func (r *Replay) apply(at offset.Physical, e commitlog.Entry) (results []raftlog
 		}
 	}()
 	r.out.reset()
-	results, err = r.machine.apply(&raftlog.Committed{Index: e.Index, Term: e.Term, Position: at, AppendedAt: e.AppendedAt, Data: e.Data}, &r.out)
+	results, err = r.machine.apply(&raftlog.Committed{
+		Index:      e.Index,
+		Term:       e.Term,
+		Position:   at,
+		AppendedAt: e.AppendedAt,
+		Data:       e.Data,
+	}, &r.out)
 	r.machine.forgetChanges()
 	return results, err
 }

@@ -20,9 +20,15 @@ const LevelSends = 8
 
 func init() {
 	registerCommands(
-		commandSpec{kind: KindNoteSends, name: "noteSends", level: LevelSends, apply: (*machine).applyNoteSends,
+		commandSpec{
+			kind:     KindNoteSends,
+			name:     "noteSends",
+			level:    LevelSends,
+			apply:    (*machine).applyNoteSends,
 			priority: diskspace.Consuming,
-			payload:  "sends", onlyIf: "always"},
+			payload:  "sends",
+			onlyIf:   "always",
+		},
 	)
 }
 

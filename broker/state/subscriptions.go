@@ -23,13 +23,27 @@ const (
 
 func init() {
 	registerCommands(
-		commandSpec{kind: kindNoteSubscription, name: "noteSubscription", level: LevelSafeguards, apply: (*machine).applyNoteSubscription,
-			priority: diskspace.Consuming, serves: inGroupAndTopic,
-			payload: "string group, string topic, subscription", onlyIf: "there is one with this last use; or it is active, and its last use is 0",
-			otherwise: "0, nothing changed"},
-		commandSpec{kind: kindEndSubscription, name: "endSubscription", level: LevelSafeguards, apply: (*machine).applyEndSubscription,
-			priority: diskspace.Administrative,
-			payload:  "string group, string topic, i64 time (ms), u8 offsets too", onlyIf: "its last use is not after that time", otherwise: "0, nothing changed"},
+		commandSpec{
+			kind:      kindNoteSubscription,
+			name:      "noteSubscription",
+			level:     LevelSafeguards,
+			apply:     (*machine).applyNoteSubscription,
+			priority:  diskspace.Consuming,
+			serves:    inGroupAndTopic,
+			payload:   "string group, string topic, subscription",
+			onlyIf:    "there is one with this last use; or it is active, and its last use is 0",
+			otherwise: "0, nothing changed",
+		},
+		commandSpec{
+			kind:      kindEndSubscription,
+			name:      "endSubscription",
+			level:     LevelSafeguards,
+			apply:     (*machine).applyEndSubscription,
+			priority:  diskspace.Administrative,
+			payload:   "string group, string topic, i64 time (ms), u8 offsets too",
+			onlyIf:    "its last use is not after that time",
+			otherwise: "0, nothing changed",
+		},
 	)
 }
 

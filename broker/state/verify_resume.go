@@ -80,8 +80,15 @@ func (v *verifier) passed(index offset.Index, end offset.Physical) error {
 	_, hasSnapshot := v.images[index]
 	isProven := hasSnapshot && v.machine.meta.applied == index && len(v.report.Problems)+len(log.Problems) == 0
 	if isProven && v.Reached != nil {
-		p := VerifyPoint{Of: v.identity, Snapshot: index, Base: v.report.Base, Records: log.Records, SubRecords: log.SubRecords,
-			Units: v.report.Units, Images: v.report.Images}
+		p := VerifyPoint{
+			Of:         v.identity,
+			Snapshot:   index,
+			Base:       v.report.Base,
+			Records:    log.Records,
+			SubRecords: log.SubRecords,
+			Units:      v.report.Units,
+			Images:     v.report.Images,
+		}
 		for k, q := range v.machine.queues.(*comparison).queues {
 			if q.min > 0 {
 				p.Begins = append(p.Begins, queueBegin{k, q.min})

@@ -51,8 +51,12 @@ const tableWaiting uint8 = 11
 type waitingTable [waitingLast + 1]*waitingList
 
 var waitingOf = registerTable(
-	tableSpec{table: tableWaiting, name: "waiting", key: "u8 what they wait for: 1 half messages, 2 timed ones, 3 discarded ones; i64 number of a block of 256 queue offsets",
-		value: "32 bytes, a bit for each that has ended; 256 bytes, how often each was checked, left out if none was. Nothing: this block and all before it have ended"},
+	tableSpec{
+		table: tableWaiting,
+		name:  "waiting",
+		key:   "u8 what they wait for: 1 half messages, 2 timed ones, 3 discarded ones; i64 number of a block of 256 queue offsets",
+		value: "32 bytes, a bit for each that has ended; 256 bytes, how often each was checked, left out if none was. Nothing: this block and all before it have ended",
+	},
 	func() *waitingTable {
 		t := &waitingTable{}
 		for of := range t {
@@ -213,13 +217,26 @@ const WaitsEndedMax = 1 << 16
 
 func init() {
 	registerCommands(
-		commandSpec{kind: KindEndWaits, name: "endWaits", level: LevelWaiting, apply: (*machine).applyEndWaits,
-			priority: diskspace.Essential,
-			payload:  "u8 what they wait for, i64 from, i64 to, u32 topic id, i32 queue id",
-			onlyIf:   "the message at from waits; the topic id is 0, or exists and has the queue", otherwise: "3; 1 or 4"},
-		commandSpec{kind: KindCheckTransaction, name: "checkTransaction", level: LevelWaiting, apply: (*machine).applyCheckTransaction,
-			priority: diskspace.Essential,
-			payload:  "i64 half message, u8 count of checks", onlyIf: "the half message is open and was checked once less", otherwise: "3"},
+		commandSpec{
+			kind:      KindEndWaits,
+			name:      "endWaits",
+			level:     LevelWaiting,
+			apply:     (*machine).applyEndWaits,
+			priority:  diskspace.Essential,
+			payload:   "u8 what they wait for, i64 from, i64 to, u32 topic id, i32 queue id",
+			onlyIf:    "the message at from waits; the topic id is 0, or exists and has the queue",
+			otherwise: "3; 1 or 4",
+		},
+		commandSpec{
+			kind:      KindCheckTransaction,
+			name:      "checkTransaction",
+			level:     LevelWaiting,
+			apply:     (*machine).applyCheckTransaction,
+			priority:  diskspace.Essential,
+			payload:   "i64 half message, u8 count of checks",
+			onlyIf:    "the half message is open and was checked once less",
+			otherwise: "3",
+		},
 	)
 }
 

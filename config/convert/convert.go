@@ -88,8 +88,11 @@ func (c *conversion) readAll(files []File) {
 		f := read(in)
 		f.number = len(c.files)
 		if len(f.entries) == 0 {
-			c.problems = append(c.problems, config.Problem{Origin: f.name, Message: "the file has no settings",
-				Hint: "specify the files that are passed to mqbroker -c"})
+			c.problems = append(c.problems, config.Problem{
+				Origin:  f.name,
+				Message: "the file has no settings",
+				Hint:    "specify the files that are passed to mqbroker -c",
+			})
 			continue
 		}
 		switch kind := f.otherKind(); {
@@ -103,11 +106,18 @@ func (c *conversion) readAll(files []File) {
 		c.files = append(c.files, f)
 	}
 	if len(c.files)+len(c.proxies)+len(c.problems) == 0 && len(files) > 0 {
-		c.problems = append(c.problems, config.Problem{Origin: files[0].Name, Message: "this is not the file of a broker",
-			Hint: "specify the files that are passed to mqbroker -c"})
+		c.problems = append(c.problems, config.Problem{
+			Origin:  files[0].Name,
+			Message: "this is not the file of a broker",
+			Hint:    "specify the files that are passed to mqbroker -c",
+		})
 	}
 	if len(c.files) == 0 && len(c.proxies) > 0 {
-		c.problems = append(c.problems, config.Problem{Origin: c.proxies[0].name, Message: "this is the file of a proxy", Hint: "add the files of the brokers"})
+		c.problems = append(c.problems, config.Problem{
+			Origin:  c.proxies[0].name,
+			Message: "this is the file of a proxy",
+			Hint:    "add the files of the brokers",
+		})
 	}
 }
 
@@ -152,8 +162,16 @@ func (c *conversion) remark(e *entry, text string) {
 
 func (c *conversion) problem(e *entry, message, hint string) {
 	column := strings.Index(e.source, strings.TrimSpace(e.key)) + 1
-	c.problems = append(c.problems, config.Problem{Key: e.key, Origin: e.file.name, Line: e.line, Column: max(column, 1),
-		Width: len([]rune(e.key)), Source: e.source, Message: message, Hint: hint})
+	c.problems = append(c.problems, config.Problem{
+		Key:     e.key,
+		Origin:  e.file.name,
+		Line:    e.line,
+		Column:  max(column, 1),
+		Width:   len([]rune(e.key)),
+		Source:  e.source,
+		Message: message,
+		Hint:    hint,
+	})
 }
 
 // agreed returns what the files say about something that they share, nil if none says anything. Two that differ are a

@@ -53,8 +53,11 @@ func (c *conversion) members(hosts []string) {
 	c.joinDLedgerGroups()
 	missing := c.hosts(hosts)
 	if len(missing) > 0 {
-		c.problems = append(c.problems, config.Problem{Origin: strings.Join(missing, ", "), Message: "brokerIP1 is not set, so the broker's address is unknown; RocketMQ uses the machine's first network interface",
-			Hint: "add --hosts with an address for each of these files, in this order: --hosts 10.0.0.10,10.0.0.11"})
+		c.problems = append(c.problems, config.Problem{
+			Origin:  strings.Join(missing, ", "),
+			Message: "brokerIP1 is not set, so the broker's address is unknown; RocketMQ uses the machine's first network interface",
+			Hint:    "add --hosts with an address for each of these files, in this order: --hosts 10.0.0.10,10.0.0.11",
+		})
 		return
 	}
 	if !slices.ContainsFunc(c.files, func(f *file) bool { return f.value("namesrvAddr") != "" }) {
@@ -77,8 +80,13 @@ func (c *conversion) members(hosts []string) {
 			}
 		}
 		if n := len(b.Peers); n%2 == 0 {
-			c.remarks = append(c.remarks, Remark{Places: []string{files[0].name}, Key: "brokerName", Value: group,
-				Text: fmt.Sprintf("%d members tolerate only %d failures: add a peer on another machine", n, (n-1)/2), file: files[0].number})
+			c.remarks = append(c.remarks, Remark{
+				Places: []string{files[0].name},
+				Key:    "brokerName",
+				Value:  group,
+				Text:   fmt.Sprintf("%d members tolerate only %d failures: add a peer on another machine", n, (n-1)/2),
+				file:   files[0].number,
+			})
 		}
 		c.config.Brokers = append(c.config.Brokers, b)
 	}
@@ -247,7 +255,12 @@ func (c *conversion) distinct(a, b *member) {
 }
 
 func (c *conversion) ofFile(f *file) member {
-	m := member{file: f, id: f.value("dLegerSelfId"), host: f.value("brokerIP1"), client: c.number(f, "listenPort", clientPort)}
+	m := member{
+		file:   f,
+		id:     f.value("dLegerSelfId"),
+		host:   f.value("brokerIP1"),
+		client: c.number(f, "listenPort", clientPort),
+	}
 	port := m.client + raftPort - clientPort // several members on one host have several ports
 	if port > 65535 {
 		port = m.client + 1

@@ -53,7 +53,11 @@ func (c *conversion) readProxy(in File, number int) *file {
 	lineAt := func(offset int) int { return 1 + strings.Count(text[:max(offset, 0)], "\n") }
 	var members map[string]json.RawMessage
 	if err := json.Unmarshal([]byte(text), &members); err != nil && strings.TrimSpace(text) != "" {
-		p := config.Problem{Origin: in.Name, Message: "the proxy's file is not a JSON object", Hint: "check its commas, quotes and spaces"}
+		p := config.Problem{
+			Origin:  in.Name,
+			Message: "the proxy's file is not a JSON object",
+			Hint:    "check its commas, quotes and spaces",
+		}
 		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok { // its text could quote a password
 			p.Origin = (&entry{file: f, line: lineAt(int(syntax.Offset))}).place()
 		}

@@ -61,7 +61,10 @@ func (r *release) image(name, dockerfile string, stages []stage, base func(arch 
 			return err
 		}
 		forDocker = append(forDocker, listed)
-		index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: img, Descriptor: v1.Descriptor{Platform: &v1.Platform{OS: "linux", Architecture: s.arch}}})
+		index = mutate.AppendManifests(index, mutate.IndexAddendum{
+			Add:        img,
+			Descriptor: v1.Descriptor{Platform: &v1.Platform{OS: "linux", Architecture: s.arch}},
+		})
 	}
 	dir := filepath.Join(r.work, name+"_image")
 	path, err := layout.Write(dir, empty.Index)

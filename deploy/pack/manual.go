@@ -72,10 +72,19 @@ func withManual(contents files.Contents, s stage) files.Contents {
 	}
 	for _, name := range s.manual {
 		target := path.Join(docDir, name)
-		contents = append(contents, &files.Content{Source: filepath.Join(s.dir, name), Destination: target, FileInfo: &files.ContentFileInfo{Mode: 0o644}})
+		contents = append(contents, &files.Content{
+			Source:      filepath.Join(s.dir, name),
+			Destination: target,
+			FileInfo:    &files.ContentFileInfo{Mode: 0o644},
+		})
 		for dir := path.Dir(target); strings.HasPrefix(dir, docDir) && !listed[dir]; dir = path.Dir(dir) {
 			listed[dir] = true
-			contents = append(contents, &files.Content{Destination: dir, Type: files.TypeDir, Packager: "rpm", FileInfo: &files.ContentFileInfo{Mode: 0o755}})
+			contents = append(contents, &files.Content{
+				Destination: dir,
+				Type:        files.TypeDir,
+				Packager:    "rpm",
+				FileInfo:    &files.ContentFileInfo{Mode: 0o755},
+			})
 		}
 	}
 	return contents

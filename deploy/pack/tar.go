@@ -24,7 +24,16 @@ type entry struct {
 func writeTar(w io.Writer, at time.Time, entries []entry) error {
 	t := tar.NewWriter(w)
 	for _, e := range entries {
-		h := &tar.Header{Typeflag: tar.TypeReg, Name: e.name, Mode: e.mode, Uid: e.owner, Gid: e.owner, Size: int64(len(e.data)), ModTime: at, Format: tar.FormatPAX}
+		h := &tar.Header{
+			Typeflag: tar.TypeReg,
+			Name:     e.name,
+			Mode:     e.mode,
+			Uid:      e.owner,
+			Gid:      e.owner,
+			Size:     int64(len(e.data)),
+			ModTime:  at,
+			Format:   tar.FormatPAX,
+		}
 		if strings.HasSuffix(e.name, "/") {
 			h.Typeflag = tar.TypeDir
 		} else if e.link != "" {
@@ -69,7 +78,10 @@ func tree(dir, prefix string) ([]entry, error) {
 		if err != nil {
 			return err
 		}
-		e := entry{name: prefix + "/" + filepath.ToSlash(strings.TrimPrefix(path, dir+string(filepath.Separator))), mode: 0o644}
+		e := entry{
+			name: prefix + "/" + filepath.ToSlash(strings.TrimPrefix(path, dir+string(filepath.Separator))),
+			mode: 0o644,
+		}
 		if info.Mode()&0o100 != 0 {
 			e.mode = 0o755
 		}

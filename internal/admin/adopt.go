@@ -73,7 +73,13 @@ type Adoption struct {
 // PlanAdoption compares the broker groups of one cluster and changes nothing. prefer names the broker group that wins
 // conflicts, or is "".
 func PlanAdoption(ctx context.Context, leaders []Leader, prefer string) (*Adoption, error) {
-	a := &Adoption{Following: []string{}, Adopt: []string{}, Conflicts: []Conflict{}, leaders: map[string]Leader{}, prefer: prefer}
+	a := &Adoption{
+		Following: []string{},
+		Adopt:     []string{},
+		Conflicts: []Conflict{},
+		leaders:   map[string]Leader{},
+		prefer:    prefer,
+	}
 	inventories := map[string]*Inventory{}
 	err := EachLeader(ctx, leaders, Policy{Retry: true}, func(ctx context.Context, leader Leader) (err error) {
 		inventories[leader.Name], err = inventoryOf(ctx, leader)

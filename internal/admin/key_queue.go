@@ -32,7 +32,10 @@ type keyedKind struct {
 
 // Queue returns what KeyQueue does.
 func (r *KeyRouter) Queue(ctx context.Context, c *client.Client, m *client.Message) (*client.Queue, error) {
-	key := client.Key{MessageGroup: m.Properties[message.PropertyShardingKey], Keys: cmp.Or(strings.Join(m.Keys, " "), m.Properties[message.PropertyKeys])}
+	key := client.Key{
+		MessageGroup: m.Properties[message.PropertyShardingKey],
+		Keys:         cmp.Or(strings.Join(m.Keys, " "), m.Properties[message.PropertyKeys]),
+	}
 	if key == (client.Key{}) {
 		return nil, nil
 	}

@@ -66,7 +66,11 @@ func minOffsets(ctx context.Context, a *client.Admin, progress []client.Progress
 }
 
 func queueLag(p client.Progress, first offset.Queue) QueueLag {
-	q := QueueLag{Position: Position{Queue: p.Queue, Offset: max(0, p.Committed)}, Retained: offset.Range{Min: first, Max: p.Max}, InFlight: p.Taken}
+	q := QueueLag{
+		Position: Position{Queue: p.Queue, Offset: max(0, p.Committed)},
+		Retained: offset.Range{Min: first, Max: p.Max},
+		InFlight: p.Taken,
+	}
 	q.Lag = offset.Lag(q.Retained, p.Committed, p.Acked+p.Excluded)
 	q.Backlog = offset.SplitLag(q.Lag, p.Taken, p.Failed, p.Delayed, message.IsRetryTopic(p.Queue.Topic))
 	if p.Committed > 0 {

@@ -26,9 +26,12 @@ type Leader struct {
 
 // LeaderAt returns the Leader at a fixed address, which is also its name.
 func LeaderAt(c *client.Client, addr string) Leader {
-	return Leader{Name: addr, Invoke: func(ctx context.Context, code int32, header protocol.Header, body []byte) (*remoting.Command, error) {
-		return c.Invoke(ctx, addr, code, header, body)
-	}}
+	return Leader{
+		Name: addr,
+		Invoke: func(ctx context.Context, code int32, header protocol.Header, body []byte) (*remoting.Command, error) {
+			return c.Invoke(ctx, addr, code, header, body)
+		},
+	}
 }
 
 // LeaderOf returns a Leader that follows a broker group through fail-overs. It starts with the addresses in known, and
@@ -36,20 +39,23 @@ func LeaderAt(c *client.Client, addr string) Leader {
 // may be several addresses; they are tried in turn. lookup must return at least one address or an error.
 func LeaderOf(c *client.Client, group string, known []string, lookup func(context.Context) ([]string, error)) Leader {
 	failures := 0
-	return Leader{Name: group, Invoke: func(ctx context.Context, code int32, header protocol.Header, body []byte) (*remoting.Command, error) {
-		if len(known) == 0 {
-			found, err := lookup(ctx)
-			if err != nil {
-				return nil, lookupError{err}
+	return Leader{
+		Name: group,
+		Invoke: func(ctx context.Context, code int32, header protocol.Header, body []byte) (*remoting.Command, error) {
+			if len(known) == 0 {
+				found, err := lookup(ctx)
+				if err != nil {
+					return nil, lookupError{err}
+				}
+				known = found
 			}
-			known = found
-		}
-		resp, err := c.Invoke(ctx, known[failures%len(known)], code, header, body)
-		if err != nil && !client.IsCode(err, protocol.TopicNotExist, protocol.SubscriptionGroupNotExist) {
-			known, failures = nil, failures+1
-		}
-		return resp, err
-	}}
+			resp, err := c.Invoke(ctx, known[failures%len(known)], code, header, body)
+			if err != nil && !client.IsCode(err, protocol.TopicNotExist, protocol.SubscriptionGroupNotExist) {
+				known, failures = nil, failures+1
+			}
+			return resp, err
+		},
+	}
 }
 
 // Denied makes an error count as a broker's denial of permission: the request had no effect, and is not retried.
@@ -204,15 +210,18 @@ func EachLeader(ctx context.Context, leaders []Leader, policy Policy, op Operati
 
 // noteCatalogGroups returns a leader that stores the FieldCatalogGroups of its responses in groups.
 func noteCatalogGroups(leader Leader, groups *[]string) Leader {
-	return Leader{Name: leader.Name, Invoke: func(ctx context.Context, code int32, header protocol.Header, body []byte) (*remoting.Command, error) {
-		resp, err := leader.Invoke(ctx, code, header, body)
-		if err == nil && resp != nil {
-			if list, ok := resp.Ext.Get(FieldCatalogGroups); ok {
-				*groups = strings.Split(list, ",")
+	return Leader{
+		Name: leader.Name,
+		Invoke: func(ctx context.Context, code int32, header protocol.Header, body []byte) (*remoting.Command, error) {
+			resp, err := leader.Invoke(ctx, code, header, body)
+			if err == nil && resp != nil {
+				if list, ok := resp.Ext.Get(FieldCatalogGroups); ok {
+					*groups = strings.Split(list, ",")
+				}
 			}
-		}
-		return resp, err
-	}}
+			return resp, err
+		},
+	}
 }
 
 // limit returns the context for one broker group.
@@ -242,14 +251,17 @@ var readOnly = map[int32]bool{
 // does not show whether an earlier attempt was applied.
 func run(ctx context.Context, leader Leader, retry bool, op Operation) Result {
 	var inDoubt, requestFailed bool
-	observed := Leader{Name: leader.Name, Invoke: func(ctx context.Context, code int32, header protocol.Header, body []byte) (*remoting.Command, error) {
-		resp, err := leader.Invoke(ctx, code, header, body)
-		requestFailed = err != nil
-		if !readOnly[code] && client.OutcomeOf(err) == client.Unknown && !errors.As(err, new(lookupError)) {
-			inDoubt = true
-		}
-		return resp, err
-	}}
+	observed := Leader{
+		Name: leader.Name,
+		Invoke: func(ctx context.Context, code int32, header protocol.Header, body []byte) (*remoting.Command, error) {
+			resp, err := leader.Invoke(ctx, code, header, body)
+			requestFailed = err != nil
+			if !readOnly[code] && client.OutcomeOf(err) == client.Unknown && !errors.As(err, new(lookupError)) {
+				inDoubt = true
+			}
+			return resp, err
+		},
+	}
 	var final error // of an attempt that is not repeated
 	retried := client.Insist(ctx, func() error {
 		requestFailed = false

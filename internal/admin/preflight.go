@@ -93,14 +93,17 @@ func (l Leaders) change(ctx context.Context, check func(i int) ChangeCheck, op O
 	preflight := sync.OnceValue(func() error { return Preflight(ctx, l.All, check) })
 	guarded := make([]Leader, len(l.All))
 	for i, leader := range l.All {
-		guarded[i] = Leader{Name: leader.Name, Invoke: func(ctx context.Context, code int32, header protocol.Header, body []byte) (*remoting.Command, error) {
-			if !readOnly[code] {
-				if err := preflight(); err != nil {
-					return nil, err
+		guarded[i] = Leader{
+			Name: leader.Name,
+			Invoke: func(ctx context.Context, code int32, header protocol.Header, body []byte) (*remoting.Command, error) {
+				if !readOnly[code] {
+					if err := preflight(); err != nil {
+						return nil, err
+					}
 				}
-			}
-			return leader.Invoke(ctx, code, header, body)
-		}}
+				return leader.Invoke(ctx, code, header, body)
+			},
+		}
 	}
 	return EachLeader(ctx, guarded, l.Policy, op)
 }

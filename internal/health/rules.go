@@ -31,8 +31,14 @@ type Thresholds struct {
 // Defaults returns the thresholds of the console, of raftmq doctor and of the alert rules.
 func Defaults() Thresholds {
 	return Thresholds{
-		Idle: time.Minute, Behind: 15 * time.Minute, GrowthWindow: 6 * time.Minute, Growth: 100, DeadLetterWindow: 10 * time.Minute,
-		BackupAge: 26 * time.Hour, DiskWindow: time.Hour, DiskHorizon: 6 * time.Hour,
+		Idle:             time.Minute,
+		Behind:           15 * time.Minute,
+		GrowthWindow:     6 * time.Minute,
+		Growth:           100,
+		DeadLetterWindow: 10 * time.Minute,
+		BackupAge:        26 * time.Hour,
+		DiskWindow:       time.Hour,
+		DiskHorizon:      6 * time.Hour,
 	}
 }
 

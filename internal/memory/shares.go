@@ -16,8 +16,12 @@ type Shares struct {
 func Divide(limit int64) Shares {
 	sixteenth := limit / 16
 	return Shares{
-		Requests: NewBudget(2*sixteenth, nil), Forwarded: NewBudget(sixteenth, nil),
-		Sends: NewBudget(2*sixteenth, nil), Replies: NewBudget(2*sixteenth, nil),
-		RaftQueues: 2 * sixteenth, TailCaches: sixteenth, TierCaches: sixteenth,
+		Requests:   NewBudget(2*sixteenth, nil),
+		Forwarded:  NewBudget(sixteenth, nil),
+		Sends:      NewBudget(2*sixteenth, nil),
+		Replies:    NewBudget(2*sixteenth, nil),
+		RaftQueues: 2 * sixteenth,
+		TailCaches: sixteenth,
+		TierCaches: sixteenth,
 	}
 }

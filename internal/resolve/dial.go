@@ -42,7 +42,11 @@ func (n network) connect(ctx context.Context, address string) (net.Conn, error) 
 	}
 	conn, err := n.race(ctx, ips, port)
 	if isStale && errno.Is(err, syscall.ECONNREFUSED) { // invariant 3: the process may run at a new address
-		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: fmt.Errorf("DNS does not answer for %s, and its last address failed: %v", host, err)}
+		return nil, &net.OpError{
+			Op:  "dial",
+			Net: "tcp",
+			Err: fmt.Errorf("DNS does not answer for %s, and its last address failed: %v", host, err),
+		}
 	}
 	if err == nil && c.reached != nil {
 		c.reached(conn.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap().WithZone(""))

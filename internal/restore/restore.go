@@ -94,7 +94,10 @@ func (r *Restore) attempt(ctx context.Context) (_ *Result, culprit string, err e
 	}
 	archive := replay.Archive()
 	if archive == nil || archive.Name != h.Archive || archive.Owner != h.Owner || archive.Boundary < m.Snapshot {
-		return nil, manifest, &backup.ObjectError{Name: manifest, Err: errors.New("the state that it leads to does not own this archive up to its snapshot")}
+		return nil, manifest, &backup.ObjectError{
+			Name: manifest,
+			Err:  errors.New("the state that it leads to does not own this archive up to its snapshot"),
+		}
 	}
 	if r.inspect != nil {
 		r.inspect(replay)
@@ -145,7 +148,13 @@ func blame(name string, err error) error {
 // finish ends the restored log, which has led to the state replay, and takes its archive over.
 func (r *Restore) finish(ctx context.Context, member *raftlog.Restorer, replay *state.Replay, gaps []gap) (*Result, error) {
 	o, snapshot, archive := r.opts, r.point.manifest.Snapshot, replay.Archive()
-	result := &Result{Archive: archive.Name, Lineage: member.Lineage(), ReadOnly: o.ReadOnly, KeepOffsets: o.KeepOffsets, FirstIndex: max(snapshot, 1)}
+	result := &Result{
+		Archive:     archive.Name,
+		Lineage:     member.Lineage(),
+		ReadOnly:    o.ReadOnly,
+		KeepOffsets: o.KeepOffsets,
+		FirstIndex:  max(snapshot, 1),
+	}
 	result.LastIndex, result.LastAppended = member.Last()
 	result.LastAppended, result.At = result.LastAppended.UTC(), o.At.UTC()
 

@@ -36,14 +36,30 @@ type Queue struct {
 }
 
 func decodeQueue(row []int64) Queue {
-	return Queue{Key: queueKeyOf(row), First: offset.Queue(row[queueFirst]), Next: offset.Queue(row[queueNext]), Class: uint8(row[queueClass]),
-		Bytes: row[queueBytes], FirstStoreTime: row[queueFirstTime], LastStoreTime: row[queueLastTime]}
+	return Queue{
+		Key:            queueKeyOf(row),
+		First:          offset.Queue(row[queueFirst]),
+		Next:           offset.Queue(row[queueNext]),
+		Class:          uint8(row[queueClass]),
+		Bytes:          row[queueBytes],
+		FirstStoreTime: row[queueFirstTime],
+		LastStoreTime:  row[queueLastTime],
+	}
 }
 
 func decodeMessage(class uint8, row []int64) Message {
-	return Message{Class: class, Queue: queueKeyOf(row), Ordinal: offset.Queue(row[messageOrdinal]),
-		StoreTime: row[messageStoreTime], GroupTime: row[messageGroupTime],
-		Unit: consumequeue.Unit{Position: offset.Physical(row[messagePosition]), Size: uint32(row[messageSize]), TagsCode: row[messageTags]}}
+	return Message{
+		Class:     class,
+		Queue:     queueKeyOf(row),
+		Ordinal:   offset.Queue(row[messageOrdinal]),
+		StoreTime: row[messageStoreTime],
+		GroupTime: row[messageGroupTime],
+		Unit: consumequeue.Unit{
+			Position: offset.Physical(row[messagePosition]),
+			Size:     uint32(row[messageSize]),
+			TagsCode: row[messageTags],
+		},
+	}
 }
 
 func (in *Interval) hasClass(id uint8) bool {

@@ -93,7 +93,13 @@ type tableWriter struct {
 }
 
 func newTableWriter(leaves, inner *packer, kind tableKind, rowsMax int) *tableWriter {
-	return &tableWriter{leaves: leaves, inner: inner, columns: columnsOf[kind], rowsMax: rowsMax, levels: []*page{{columns: columnsOf[kind]}}}
+	return &tableWriter{
+		leaves:  leaves,
+		inner:   inner,
+		columns: columnsOf[kind],
+		rowsMax: rowsMax,
+		levels:  []*page{{columns: columnsOf[kind]}},
+	}
 }
 
 func (t *tableWriter) leaf() *page { return t.levels[0] }
@@ -189,7 +195,12 @@ func (a address) damaged(format string, args ...any) error {
 
 // tables returns the top pages of the tables of one kind, without those of classes that were dropped.
 func (v View) tables(in *Interval, kind tableKind) ([]subtree, error) {
-	root, err := v.page(address{archive: v.archive, upload: in.Upload, indexBytes: in.IndexBytes, ref: ref{object: inIndex, checksum: in.IndexRoot}})
+	root, err := v.page(address{
+		archive:    v.archive,
+		upload:     in.Upload,
+		indexBytes: in.IndexBytes,
+		ref:        ref{object: inIndex, checksum: in.IndexRoot},
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -197,7 +208,13 @@ func (v View) tables(in *Interval, kind tableKind) ([]subtree, error) {
 	for i, r := range root.refs {
 		row := root.row(i)
 		if class := uint8(row[rootClass]); row[rootKind] == int64(kind) && (kind == queueTable || in.hasClass(class)) {
-			found = append(found, subtree{address{archive: v.archive, upload: in.Upload, kind: kind, class: class, ref: r}, in.Skipped})
+			found = append(found, subtree{address{
+				archive: v.archive,
+				upload:  in.Upload,
+				kind:    kind,
+				class:   class,
+				ref:     r,
+			}, in.Skipped})
 		}
 	}
 	return found, nil

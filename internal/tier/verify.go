@@ -73,8 +73,11 @@ func (v View) verifyClass(in *Interval, expected int64) error {
 		return nil // rows are missing from all its tables
 	}
 	if rows[messageTable] != expected || rows[positionTable] != expected || positionSums[messageTable] != positionSums[positionTable] {
-		return &DamagedError{Object: v.archive.IndexName(in.Upload), Err: fmt.Errorf("the tables of class %d disagree: its queues have %d messages, its message table %d, its position tables %d",
-			in.Classes[0].ID, expected, rows[messageTable], rows[positionTable])}
+		return &DamagedError{
+			Object: v.archive.IndexName(in.Upload),
+			Err: fmt.Errorf("the tables of class %d disagree: its queues have %d messages, its message table %d, its position tables %d",
+				in.Classes[0].ID, expected, rows[messageTable], rows[positionTable]),
+		}
 	}
 	return nil
 }

@@ -25,8 +25,14 @@ type limits struct {
 	runRows           int // positions or keys that are sorted in memory
 }
 
-var defaultLimits = limits{objectBytes: 64 << 20, blockBytes: 1 << 20, pendingBlockBytes: 64 << 10, sharedBlockBytes: 16 << 10,
-	pageRows: 2048, runRows: 1 << 20}
+var defaultLimits = limits{
+	objectBytes:       64 << 20,
+	blockBytes:        1 << 20,
+	pendingBlockBytes: 64 << 10,
+	sharedBlockBytes:  16 << 10,
+	pageRows:          2048,
+	runRows:           1 << 20,
+}
 
 // Writer uploads one interval. It holds one data object (64 MiB), one run of positions and keys (48 MiB) and about 100
 // bytes for each queue, however many messages the interval has. One goroutine uses it. After an error it is of no
@@ -64,8 +70,16 @@ func NewWriter(store objectstore.Store, archive Archive, in Interval) *Writer {
 	if err != nil {
 		panic("BUG: options of the zstd encoder: " + err.Error())
 	}
-	return &Writer{store: store, archive: archive, interval: Interval{Upload: in.Upload, After: in.After, Start: in.Start, End: in.End}, limits: defaultLimits,
-		encoder: encoder, index: packer{encoder: encoder, class: Class{Objects: inIndex}}, queues: map[consumequeue.Key]*Queue{}, root: page{columns: rootColumns}}
+	return &Writer{
+		store:    store,
+		archive:  archive,
+		interval: Interval{Upload: in.Upload, After: in.After, Start: in.Start, End: in.End},
+		limits:   defaultLimits,
+		encoder:  encoder,
+		index:    packer{encoder: encoder, class: Class{Objects: inIndex}},
+		queues:   map[consumequeue.Key]*Queue{},
+		root:     page{columns: rootColumns},
+	}
 }
 
 // Add appends a message, and uploads a data object if one is full. Messages ascend by class, topic id, queue id and
@@ -276,7 +290,13 @@ func (p *packer) add(raw []byte) ref {
 	if p.objectBytes > 0 && len(p.object) > 0 && len(p.object)+len(b) > p.objectBytes {
 		p.endObject()
 	}
-	r := ref{object: p.class.Objects, offset: uint32(len(p.object)), size: uint32(len(b)), rawSize: uint32(len(raw)), checksum: sha256.Sum256(b)}
+	r := ref{
+		object:   p.class.Objects,
+		offset:   uint32(len(p.object)),
+		size:     uint32(len(b)),
+		rawSize:  uint32(len(raw)),
+		checksum: sha256.Sum256(b),
+	}
 	if size := len(p.object) + len(b); size > cap(p.object) && p.objectBytes > 0 { // append would copy a large object many times
 		p.object = append(make([]byte, 0, max(size, min(4*size, p.objectBytes))), p.object...)
 	}

@@ -122,8 +122,12 @@ type Description struct {
 // Describe decodes the topic with this name, order flag and attributes.
 func Describe(name string, order bool, attributes map[string]string) Description {
 	d := Description{
-		Kind: KindOf(name, order, attributes), Resizing: attributes[AttributeResize] != "", Unplaced: attributes[AttributeUnplaced] != "",
-		Selector: Selector(attributes[AttributeSelector]), Mapping: MappingOf(attributes), Deleted: attributes[AttributeDeleted] != "",
+		Kind:     KindOf(name, order, attributes),
+		Resizing: attributes[AttributeResize] != "",
+		Unplaced: attributes[AttributeUnplaced] != "",
+		Selector: Selector(attributes[AttributeSelector]),
+		Mapping:  MappingOf(attributes),
+		Deleted:  attributes[AttributeDeleted] != "",
 	}
 	d.Version, d.Layout = SplitLayout(attributes[AttributeLayout])
 	if text, set := attributes[AttributeDedupWindow]; set {

@@ -43,8 +43,10 @@ type LiteGroup struct {
 // LiteGroupOf decodes the stored attributes of a consumer group.
 func LiteGroupOf(attributes map[string]string) LiteGroup {
 	c := LiteGroup{
-		Parent: attributes[AttributeLiteParent], Quota: LiteQuotaDefault,
-		ResetOnTakeover: attributes[AttributeResetOnTakeover] == "true", ResetOnUnsubscribe: attributes[AttributeResetOnUnsubscribe] == "true",
+		Parent:             attributes[AttributeLiteParent],
+		Quota:              LiteQuotaDefault,
+		ResetOnTakeover:    attributes[AttributeResetOnTakeover] == "true",
+		ResetOnUnsubscribe: attributes[AttributeResetOnUnsubscribe] == "true",
 	}
 	wildcard, named := attributes[AttributeLiteWildcard]
 	c.Wildcard = named && !strings.EqualFold(wildcard, "false") // RocketMQ takes every value for true, and its users write several

@@ -20,7 +20,10 @@ func privateToUser() (*windows.SecurityAttributes, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &windows.SecurityAttributes{Length: uint32(reflect.TypeFor[windows.SecurityAttributes]().Size()), SecurityDescriptor: descriptor}, nil
+	return &windows.SecurityAttributes{
+		Length:             uint32(reflect.TypeFor[windows.SecurityAttributes]().Size()),
+		SecurityDescriptor: descriptor,
+	}, nil
 }
 
 func stat(name string) (fs.FileInfo, error) {

@@ -129,5 +129,11 @@ func (s *spare) shrink(fsys vfs.FS, limit int64) *spare {
 		s.discard(fsys)
 		return nil
 	}
-	return &spare{file: s.file, name: s.name, limit: limit, allocated: min(s.allocated, size), written: min(s.written, size)}
+	return &spare{
+		file:      s.file,
+		name:      s.name,
+		limit:     limit,
+		allocated: min(s.allocated, size),
+		written:   min(s.written, size),
+	}
 }

@@ -98,9 +98,18 @@ func (l *Log) readPlaces(seg *segment, end place) (offsets []uint32, indexed boo
 	offsets, got, _, bad, err := s.walk(nil, seg.first, end.position, math.MaxInt64)
 	switch {
 	case err != nil:
-		return nil, false, &DamageError{File: seg.name, Position: got.position, Reason: "cannot be read: " + err.Error(), Cause: err}
+		return nil, false, &DamageError{
+			File:     seg.name,
+			Position: got.position,
+			Reason:   "cannot be read: " + err.Error(),
+			Cause:    err,
+		}
 	case bad != nil || got != end:
-		return nil, false, &DamageError{File: seg.name, Position: got.position, Reason: "the segment cannot be followed to its end"}
+		return nil, false, &DamageError{
+			File:     seg.name,
+			Position: got.position,
+			Reason:   "the segment cannot be followed to its end",
+		}
 	}
 	return offsets, false, nil
 }

@@ -33,7 +33,13 @@ func DecodeNote(b []byte) (n Note, ok bool) {
 	if len(f) < 4 {
 		return Note{}, false
 	}
-	return Note{Retained: offset.Index(f[0]), First: offset.Physical(f[1]), SetAside: f[2], Dispensable: f[3] != 0, Copies: optional(f, 4)}, true
+	return Note{
+		Retained:    offset.Index(f[0]),
+		First:       offset.Physical(f[1]),
+		SetAside:    f[2],
+		Dispensable: f[3] != 0,
+		Copies:      optional(f, 4),
+	}, true
 }
 
 // Encode returns the bytes of r.
@@ -52,9 +58,18 @@ func DecodeReport(b []byte) (r Report, ok bool) {
 		return Report{}, false
 	}
 	return Report{
-		Oldest: offset.Physical(f[0]), First: offset.Physical(f[1]), End: offset.Physical(f[2]),
-		Preallocated: f[3], Free: f[4], Freeing: f[5], Promised: f[6], Reserve: f[7], Full: f[8] != 0, SinceFull: f[9],
-		OtherLogs: f[fixed : fixed+f[fixed-1]], LargestSegment: optional(f, fixed+int(f[fixed-1])),
+		Oldest:         offset.Physical(f[0]),
+		First:          offset.Physical(f[1]),
+		End:            offset.Physical(f[2]),
+		Preallocated:   f[3],
+		Free:           f[4],
+		Freeing:        f[5],
+		Promised:       f[6],
+		Reserve:        f[7],
+		Full:           f[8] != 0,
+		SinceFull:      f[9],
+		OtherLogs:      f[fixed : fixed+f[fixed-1]],
+		LargestSegment: optional(f, fixed+int(f[fixed-1])),
 	}, true
 }
 

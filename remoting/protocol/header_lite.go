@@ -84,8 +84,13 @@ func (h *PopLiteMessageResponseHeader) Decode(f Fields) error          { return 
 // Receipt returns the receipt of the message in the answer that has this offset in its lite topic.
 func (h *PopLiteMessageResponseHeader) Receipt(brokerName string, offset int64) Receipt {
 	return Receipt{
-		StartOffset: offset, PopTime: h.PopTime, InvisibleTime: h.InvisibleTime, ReviveQueue: h.ReviveQueue, Mark: MarkTopic,
-		BrokerName: brokerName, QueueOffset: offset,
+		StartOffset:   offset,
+		PopTime:       h.PopTime,
+		InvisibleTime: h.InvisibleTime,
+		ReviveQueue:   h.ReviveQueue,
+		Mark:          MarkTopic,
+		BrokerName:    brokerName,
+		QueueOffset:   offset,
 	}
 }
 

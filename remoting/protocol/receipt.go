@@ -60,8 +60,14 @@ func ParseReceipt(text string) (r Receipt, err error) {
 		return n
 	}
 	r = Receipt{
-		StartOffset: number(0, 64), PopTime: number(1, 64), InvisibleTime: number(2, 64), ReviveQueue: int32(number(3, 32)),
-		Mark: parts[4], BrokerName: parts[5], QueueID: int32(number(6, 32)), QueueOffset: number(7, 64),
+		StartOffset:   number(0, 64),
+		PopTime:       number(1, 64),
+		InvisibleTime: number(2, 64),
+		ReviveQueue:   int32(number(3, 32)),
+		Mark:          parts[4],
+		BrokerName:    parts[5],
+		QueueID:       int32(number(6, 32)),
+		QueueOffset:   number(7, 64),
 	}
 	if err == nil && r.Mark != MarkTopic && r.Mark != MarkRetry && r.Mark != MarkRetryV2 {
 		err = fmt.Errorf("part 5 of receipt %s is none of 0, 1 and 2", quote(text))
@@ -100,8 +106,16 @@ func joined(list, entry string) string {
 
 // Receipt is that of a message without the property POP_CK, as clients make it.
 func (h *PopMessageResponseHeader) Receipt(brokerName string, queue int32, offset int64) Receipt {
-	r := Receipt{StartOffset: offset, PopTime: h.PopTime, InvisibleTime: h.InvisibleTime, ReviveQueue: h.ReviveQueue,
-		Mark: MarkTopic, BrokerName: brokerName, QueueID: queue, QueueOffset: offset}
+	r := Receipt{
+		StartOffset:   offset,
+		PopTime:       h.PopTime,
+		InvisibleTime: h.InvisibleTime,
+		ReviveQueue:   h.ReviveQueue,
+		Mark:          MarkTopic,
+		BrokerName:    brokerName,
+		QueueID:       queue,
+		QueueOffset:   offset,
+	}
 	head := MarkTopic + " " + strconv.Itoa(int(queue)) + " "
 	for entry := range strings.SplitSeq(h.StartOffsets, ";") {
 		if rest, ok := strings.CutPrefix(entry, head); ok {

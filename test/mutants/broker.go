@@ -235,7 +235,7 @@ var brokerMutants = []mutant{
 	},
 	{
 		name: "retry-behind-reads", what: "a retried send queues behind consumers that wait for the disk",
-		file: "broker/features.go", is: "Workers: m.sendWorkers,", becomes: "Workers: m.workers,",
+		file: "broker/features.go", is: "m.sendWorkers,", becomes: "m.workers,",
 		pkg: "broker", test: "TestRetriedSendDoesNotWaitForReadsOfConsumers",
 	},
 	{

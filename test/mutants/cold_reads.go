@@ -29,7 +29,7 @@ var coldReadMutants = []mutant{
 	},
 	{
 		name: "outage-moves-pull", what: "a pull that the object store cannot serve is sent to the next offset",
-		file: "broker/internal/pull/archive.go", is: "next: q.from,", becomes: "next: q.from + 1,",
+		file: "broker/internal/pull/archive.go", is: "next:   q.from,", becomes: "next: q.from + 1,",
 		pkg: "test/tier", test: "TestColdPullKeepsItsOffsetDuringAnOutage",
 	},
 	{

@@ -34,7 +34,7 @@ var compactionMutants = []mutant{
 	},
 	{
 		name: "sends-take-room-of-copies", what: "sends between two checks of the disk leave no room for the copies of survivors",
-		file: "broker/internal/retention/front.go", is: "FreeKnown: known", becomes: "FreeKnown: false",
+		file: "broker/internal/retention/front.go", is: "FreeKnown:     known", becomes: "FreeKnown: false",
 		pkg: "test/tier", test: "TestCompactionFreesAFullDisk",
 	},
 	{

@@ -30,7 +30,7 @@ var interfaceMutants = []mutant{
 	},
 	{
 		name: "metric-label-added", what: "every metric of a member gains a label, which starts new time series",
-		file: "cmd/internal/node/process/member.go", is: `"node": m.node}`, becomes: `"node": m.node, "zone": "a"}`,
+		file: "cmd/internal/node/process/member.go", is: `"node":         m.node,`, becomes: `"node": m.node, "zone": "a",`,
 		pkg: "cmd/internal/cli", test: "TestReleasedServer/Metrics",
 	},
 }

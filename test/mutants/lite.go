@@ -14,7 +14,7 @@ var liteMutants = []mutant{
 	},
 	{
 		name: "lite-sync-takes-back", what: "the full sync of an evicted client takes the lite topic back",
-		file: "broker/internal/lite/handle_subscribe.go", is: "TakeOver: s.Action == protocol.LitePartialAdd,", becomes: "TakeOver: s.adds(),",
+		file: "broker/internal/lite/handle_subscribe.go", is: "TakeOver:  s.Action == protocol.LitePartialAdd,", becomes: "TakeOver: s.adds(),",
 		pkg: "test/light", test: "TestEvictedLiteClientGetsTheNoticeAndNothingMore",
 	},
 	{

@@ -28,7 +28,13 @@ type brokerStats struct {
 }
 
 func newBrokerStats(d *Deps) *brokerStats {
-	return &brokerStats{consumerStats: newConsumerStats(d), address: d.Config.Advertise, workers: d.Workers, gate: d.Gate, fanOuts: d.FanOuts}
+	return &brokerStats{
+		consumerStats: newConsumerStats(d),
+		address:       d.Config.Advertise,
+		workers:       d.Workers,
+		gate:          d.Gate,
+		fanOuts:       d.FanOuts,
+	}
 }
 
 func (a *brokerStats) Rules() []rpc.Rule {
@@ -103,8 +109,12 @@ func (a *brokerStats) timeSpan(r *rpc.Request) error {
 func (a *brokerStats) spanOf(times *storeTimes, group string, t *state.Topic, queue int32) protocol.QueueTimeSpan {
 	k := consumequeue.Key{Topic: t.ID, Queue: queue}
 	bounds := a.state.Range(k)
-	span := protocol.QueueTimeSpan{MessageQueue: protocol.MessageQueue{Topic: t.Name, BrokerName: a.brokerName, QueueID: queue},
-		MinTimeStamp: -1, MaxTimeStamp: -1, ConsumeTimeStamp: -1}
+	span := protocol.QueueTimeSpan{
+		MessageQueue:     protocol.MessageQueue{Topic: t.Name, BrokerName: a.brokerName, QueueID: queue},
+		MinTimeStamp:     -1,
+		MaxTimeStamp:     -1,
+		ConsumeTimeStamp: -1,
+	}
 	if bounds.Max == bounds.Min {
 		return span
 	}

@@ -61,8 +61,12 @@ func (h *changeChecker) check(r *rpc.Request) error {
 }
 
 func (h *changeChecker) checkEach(r *rpc.Request, c *admin.ChangeCheck) admin.CheckResult {
-	result := admin.CheckResult{Refusals: map[string]string{}, GroupAttributes: map[string]map[string]string{}, SamePassword: map[string]bool{},
-		TakesHashes: true}
+	result := admin.CheckResult{
+		Refusals:        map[string]string{},
+		GroupAttributes: map[string]map[string]string{},
+		SamePassword:    map[string]bool{},
+		TakesHashes:     true,
+	}
 	passes := func(subject string, err error) bool {
 		if err != nil {
 			result.Refusals[subject] = err.Error()

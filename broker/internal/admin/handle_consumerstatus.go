@@ -46,10 +46,19 @@ func (h *consumerStatus) query(r *rpc.Request) error {
 	if len(to) == 0 {
 		return rpc.Refuse(rpc.ErrNotOnline, "No Any Consumer online in the consumer group: [%s]", rpc.Truncate(q.Group))
 	}
-	all := &statusCollector{r: r, remaining: len(to), body: protocol.ConsumerStatus{ConsumerTable: map[string]map[protocol.MessageQueue]int64{}}}
+	all := &statusCollector{
+		r:         r,
+		remaining: len(to),
+		body:      protocol.ConsumerStatus{ConsumerTable: map[string]map[protocol.MessageQueue]int64{}},
+	}
 	for id, conn := range to {
 		asked := protocol.ConsumerStatusHeader{Topic: q.Topic, Group: q.Group}
-		req := &remoting.Command{Code: protocol.CodeGetConsumerStatusFromClient, Language: protocol.Java, Version: protocol.Version, Ext: asked.AppendFields(nil)}
+		req := &remoting.Command{
+			Code:     protocol.CodeGetConsumerStatusFromClient,
+			Language: protocol.Java,
+			Version:  protocol.Version,
+			Ext:      asked.AppendFields(nil),
+		}
 		conn.Go(req, consumerStatusTimeout, func(resp *remoting.Command, err error) { all.add(id, resp, err) })
 	}
 	return nil

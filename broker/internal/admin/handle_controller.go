@@ -32,7 +32,13 @@ type controller struct {
 }
 
 func newController(d *Deps) *controller {
-	return &controller{config: d.Config, live: d.Settings.Config, roles: d.Roles, status: d.Node.Status, transfer: d.TransferLeadership}
+	return &controller{
+		config:   d.Config,
+		live:     d.Settings.Config,
+		roles:    d.Roles,
+		status:   d.Node.Status,
+		transfer: d.TransferLeadership,
+	}
 }
 
 func (c *controller) Rules() []rpc.Rule {
@@ -56,8 +62,13 @@ func (c *controller) metadata(r *rpc.Request) error {
 	for _, m := range s.Members {
 		peers = append(peers, m.ID.Name()+":"+c.address(m.ID))
 	}
-	h := protocol.ControllerResponseHeader{Group: c.config.Name, LeaderID: s.Self.Name(), LeaderAddress: c.config.Advertise,
-		Leads: true, Peers: strings.Join(peers, ";")}
+	h := protocol.ControllerResponseHeader{
+		Group:         c.config.Name,
+		LeaderID:      s.Self.Name(),
+		LeaderAddress: c.config.Advertise,
+		Leads:         true,
+		Peers:         strings.Join(peers, ";"),
+	}
 	r.Succeed(h.AppendFields(nil), nil)
 	return nil
 }
@@ -78,10 +89,18 @@ func (c *controller) replicas(r *rpc.Request) error {
 
 func (c *controller) syncState() protocol.Replicas {
 	s, now := c.status(), time.Now()
-	all := protocol.Replicas{MasterAddress: c.config.Advertise, MasterEpoch: epochOf(s.Term), SyncStateSetEpoch: epochOf(s.Term)}
+	all := protocol.Replicas{
+		MasterAddress:     c.config.Advertise,
+		MasterEpoch:       epochOf(s.Term),
+		SyncStateSetEpoch: epochOf(s.Term),
+	}
 	for _, m := range s.Members {
-		one := protocol.Replica{BrokerName: c.config.Name, BrokerID: replica.BrokerID(s.Members, s.Self, m.ID),
-			BrokerAddress: c.address(m.ID), Alive: m.ID == s.Self || now.Sub(m.LastContact) <= replica.FollowerContactMax}
+		one := protocol.Replica{
+			BrokerName:    c.config.Name,
+			BrokerID:      replica.BrokerID(s.Members, s.Self, m.ID),
+			BrokerAddress: c.address(m.ID),
+			Alive:         m.ID == s.Self || now.Sub(m.LastContact) <= replica.FollowerContactMax,
+		}
 		if replica.InSync(&s, &m, now) {
 			all.InSyncReplicas = append(all.InSyncReplicas, one)
 		} else {

@@ -30,7 +30,13 @@ type queueInspection struct {
 }
 
 func newQueueInspection(d *Deps) *queueInspection {
-	return &queueInspection{state: d.State, consumers: d.Consumers, hasLease: d.Self.HasLease, forward: d.Forward, gate: d.Gate}
+	return &queueInspection{
+		state:     d.State,
+		consumers: d.Consumers,
+		hasLease:  d.Self.HasLease,
+		forward:   d.Forward,
+		gate:      d.Gate,
+	}
 }
 
 func (h *queueInspection) Rules() []rpc.Rule {

@@ -84,8 +84,11 @@ func (h *replicaStatus) logEnds(s raftlog.Status) map[raftlog.ServerID]offset.Ph
 func (h *replicaStatus) buildHAStatus(s *raftlog.Status, ends map[raftlog.ServerID]offset.Physical, rate func(raftlog.ServerID) int64) protocol.HAStatus {
 	if s.State != "leader" {
 		own := protocol.HAFollower{
-			MasterAddr: h.live().Advertised[s.Leader.Name()], MaxOffset: int64(s.NextPosition), MasterFlushOffset: int64(s.LeaderNextPosition),
-			TransferredByteInSecond: rate(s.Self), LastReadTimestamp: max(0, s.LeaderContact.UnixMilli()),
+			MasterAddr:              h.live().Advertised[s.Leader.Name()],
+			MaxOffset:               int64(s.NextPosition),
+			MasterFlushOffset:       int64(s.LeaderNextPosition),
+			TransferredByteInSecond: rate(s.Self),
+			LastReadTimestamp:       max(0, s.LeaderContact.UnixMilli()),
 		}
 		if last, _, err := h.state.LogEntry(s.LastIndex); err == nil {
 			own.LastWriteTimestamp = last.AppendedAt.UnixMilli()
@@ -99,7 +102,10 @@ func (h *replicaStatus) buildHAStatus(s *raftlog.Status, ends map[raftlog.Server
 		}
 		end := int64(ends[m.ID])
 		follower := protocol.HAConnection{
-			Addr: h.live().Advertised[m.ID.Name()], SlaveAckOffset: end, TransferFromWhere: end, Diff: int64(s.NextPosition) - end,
+			Addr:                    h.live().Advertised[m.ID.Name()],
+			SlaveAckOffset:          end,
+			TransferFromWhere:       end,
+			Diff:                    int64(s.NextPosition) - end,
 			InSync:                  replica.InSync(s, &m, time.Now()),
 			TransferredByteInSecond: rate(m.ID),
 		}
@@ -113,8 +119,12 @@ func (h *replicaStatus) buildHAStatus(s *raftlog.Status, ends map[raftlog.Server
 
 func (h *replicaStatus) epochs(r *rpc.Request) error {
 	s := h.status()
-	body := protocol.EpochCache{ClusterName: h.config.Cluster, BrokerName: h.config.Name,
-		BrokerID: replica.BrokerID(s.Members, s.Leader, s.Self), MaxOffset: int64(s.NextPosition)}
+	body := protocol.EpochCache{
+		ClusterName: h.config.Cluster,
+		BrokerName:  h.config.Name,
+		BrokerID:    replica.BrokerID(s.Members, s.Leader, s.Self),
+		MaxOffset:   int64(s.NextPosition),
+	}
 	end := s.NextPosition
 	for last := s.LastIndex; last > 0 && last >= s.FirstIndex && len(body.EpochList) < epochsMax; {
 		lastEntry, _, err := h.state.LogEntry(last)
@@ -129,7 +139,11 @@ func (h *replicaStatus) epochs(r *rpc.Request) error {
 		if err != nil {
 			return err
 		}
-		body.EpochList = append(body.EpochList, protocol.Epoch{Epoch: epochOf(lastEntry.Term), StartOffset: int64(start), EndOffset: int64(end)})
+		body.EpochList = append(body.EpochList, protocol.Epoch{
+			Epoch:       epochOf(lastEntry.Term),
+			StartOffset: int64(start),
+			EndOffset:   int64(end),
+		})
 		end, last = start, first-1
 	}
 	slices.Reverse(body.EpochList)

@@ -35,7 +35,13 @@ func (a *resendAudit) record(r *rpc.Request) error {
 		return rpc.Refuse(rpc.ErrBadParameter, "the request needs a consumer group, and a valid summary of at most %d bytes", summaryBytesMax)
 	}
 	action, _ := r.Ext.Get(client.FieldAction)
-	c := events.Change{Request: "RESEND_DEAD_LETTERS", On: "Group:" + group, By: r.Account.UserName(), From: r.Origin(), Action: rpc.TruncateTo(action, 32)}
+	c := events.Change{
+		Request: "RESEND_DEAD_LETTERS",
+		On:      "Group:" + group,
+		By:      r.Account.UserName(),
+		From:    r.Origin(),
+		Action:  rpc.TruncateTo(action, 32),
+	}
 	switch {
 	case s.ID != "":
 		c.Request, c.On, c.With = "REDELIVER_MESSAGE", "Topic:"+s.Topic+" "+c.On, "id="+s.ID

@@ -38,9 +38,15 @@ type runtimeInfo struct {
 
 func newRuntimeInfo(d *Deps) *runtimeInfo {
 	return &runtimeInfo{
-		state: d.State, status: d.Node.Status, metrics: d.Metrics, longPolls: d.LongPollCount, longPollsMax: d.Config.PullsParkedMax,
-		disk: d.DiskUsage, started: d.Started,
-		adminAddress: d.Config.AdminAddress, grpcAddress: d.Config.GRPCAddress,
+		state:        d.State,
+		status:       d.Node.Status,
+		metrics:      d.Metrics,
+		longPolls:    d.LongPollCount,
+		longPollsMax: d.Config.PullsParkedMax,
+		disk:         d.DiskUsage,
+		started:      d.Started,
+		adminAddress: d.Config.AdminAddress,
+		grpcAddress:  d.Config.GRPCAddress,
 	}
 }
 

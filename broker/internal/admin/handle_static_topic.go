@@ -40,8 +40,14 @@ func (a *topicAdmin) updateStatic(r *rpc.Request) error {
 		return err
 	}
 	t := state.Topic{
-		Name: h.Topic, ReadQueues: mapping.Queues, WriteQueues: mapping.Queues, Perm: h.Perm, FilterType: cmp.Or(h.TopicFilterType, topics.SingleTag),
-		SysFlag: h.TopicSysFlag, Order: h.Order, Attributes: map[string]string{},
+		Name:        h.Topic,
+		ReadQueues:  mapping.Queues,
+		WriteQueues: mapping.Queues,
+		Perm:        h.Perm,
+		FilterType:  cmp.Or(h.TopicFilterType, topics.SingleTag),
+		SysFlag:     h.TopicSysFlag,
+		Order:       h.Order,
+		Attributes:  map[string]string{},
 	}
 	old := a.State.Topic(h.Topic)
 	if old != nil {

@@ -15,7 +15,10 @@ import (
 
 // listOverrides answers a GET_BROKER_CONFIG that has admin.OverridesField.
 func (a *brokerAdmin) listOverrides(r *rpc.Request, withPasswords bool) (err error) {
-	o := admin.Overrides{Settings: map[string]string{}, Namespaces: slices.Sorted(maps.Keys(namesrvkv.FromRecords(a.State.Access().Texts)))}
+	o := admin.Overrides{
+		Settings:   map[string]string{},
+		Namespaces: slices.Sorted(maps.Keys(namesrvkv.FromRecords(a.State.Access().Texts))),
+	}
 	for name, value := range a.State.Settings() {
 		if settings.Settable[name] != nil && value != "" {
 			o.Settings[name] = value
@@ -46,6 +49,11 @@ func (a *brokerAdmin) passwordHashes(r *rpc.Request) (map[string][]byte, error) 
 		hashes[u.Name] = u.Key[:]
 	}
 	action, _ := r.Ext.Get(admin.FieldAction)
-	a.events.RecordChange(events.Change{Request: "EXPORT_PASSWORDS", By: r.Account.UserName(), From: r.Origin(), Action: rpc.TruncateTo(action, 32)})
+	a.events.RecordChange(events.Change{
+		Request: "EXPORT_PASSWORDS",
+		By:      r.Account.UserName(),
+		From:    r.Origin(),
+		Action:  rpc.TruncateTo(action, 32),
+	})
 	return hashes, nil
 }

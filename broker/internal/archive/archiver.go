@@ -81,8 +81,14 @@ type Archiver struct {
 // New returns an Archiver. It starts nothing.
 func New(d Deps) *Archiver {
 	return &Archiver{
-		Deps: d, sweepNow: wait.NewBell(), problems: problems{logger: d.Logger}, verifying: make(turn, 1), sizes: sizeTable{turn: make(turn, 1)},
-		damageNoted: wait.NewBell(), repairNow: wait.NewBell(), replacing: make(turn, 1),
+		Deps:        d,
+		sweepNow:    wait.NewBell(),
+		problems:    problems{logger: d.Logger},
+		verifying:   make(turn, 1),
+		sizes:       sizeTable{turn: make(turn, 1)},
+		damageNoted: wait.NewBell(),
+		repairNow:   wait.NewBell(),
+		replacing:   make(turn, 1),
 	}
 }
 

@@ -49,7 +49,11 @@ func (c *cleaner) roundInterval() time.Duration {
 }
 
 func (c *cleaner) run(ctx context.Context) {
-	c.reader = tier.NewReader(tier.ReaderOptions{Store: c.Store, CacheBytes: indexCacheBytes, OnDamage: func(e *tier.DamagedError) { c.NoteDamage(e.Object) }})
+	c.reader = tier.NewReader(tier.ReaderOptions{
+		Store:      c.Store,
+		CacheBytes: indexCacheBytes,
+		OnDamage:   func(e *tier.DamagedError) { c.NoteDamage(e.Object) },
+	})
 	defer c.reader.Close()
 	tick := time.NewTicker(c.roundInterval())
 	defer tick.Stop()

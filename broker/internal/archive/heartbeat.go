@@ -106,10 +106,20 @@ func (h *heartbeat) archived() offset.Index {
 func (h *heartbeat) entry(t state.Tier, old *backup.Entry) *backup.Entry {
 	now := time.Now().UTC()
 	e := &backup.Entry{
-		Cluster: h.ClusterID(), Catalog: h.CatalogGroup, Retired: map[string]time.Time{},
-		Group: h.Settings.Config().Name, Archive: t.Name, Owner: t.Owner, Lineage: t.Lineage,
-		Since: cmp.Or(old.Since, now), Alive: now, Restorable: old.Restorable, Writer: h.writer, Saw: h.other.Writer, Started: h.Started.UTC(),
-		Archived: h.archived(),
+		Cluster:    h.ClusterID(),
+		Catalog:    h.CatalogGroup,
+		Retired:    map[string]time.Time{},
+		Group:      h.Settings.Config().Name,
+		Archive:    t.Name,
+		Owner:      t.Owner,
+		Lineage:    t.Lineage,
+		Since:      cmp.Or(old.Since, now),
+		Alive:      now,
+		Restorable: old.Restorable,
+		Writer:     h.writer,
+		Saw:        h.other.Writer,
+		Started:    h.Started.UTC(),
+		Archived:   h.archived(),
 	}
 	if own := h.Backup.Restorable(t.Name); own.After(e.Restorable) {
 		e.Restorable = own.UTC()

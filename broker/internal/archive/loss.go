@@ -36,8 +36,13 @@ func (a *Archiver) Loss(ctx context.Context, name string) (Loss, error) {
 	if err != nil {
 		return Loss{}, err
 	}
-	loss := Loss{Cause: damaged[name], From: time.UnixMilli(iv.FirstStoreTime), To: time.UnixMilli(iv.LastStoreTime), WholeInterval: d.object == index,
-		InLog: a.State.Retained() < iv.Upload.Boundary}
+	loss := Loss{
+		Cause:         damaged[name],
+		From:          time.UnixMilli(iv.FirstStoreTime),
+		To:            time.UnixMilli(iv.LastStoreTime),
+		WholeInterval: d.object == index,
+		InLog:         a.State.Retained() < iv.Upload.Boundary,
+	}
 	if loss.WholeInterval {
 		return loss, nil
 	}
@@ -76,7 +81,12 @@ func addGaps(s *state.State, loss *Loss, view tier.View, t *state.Topic, q tier.
 		end := min(gap.Next, q.Next)
 		loss.Messages += int64(end - at)
 		if len(loss.Ranges) < lostRangesMax {
-			loss.Ranges = append(loss.Ranges, LostRange{Topic: t.Name, Queue: q.Key.Queue, First: int64(origin + at), Last: int64(origin + end - 1)})
+			loss.Ranges = append(loss.Ranges, LostRange{
+				Topic: t.Name,
+				Queue: q.Key.Queue,
+				First: int64(origin + at),
+				Last:  int64(origin + end - 1),
+			})
 		}
 		at = end
 	}

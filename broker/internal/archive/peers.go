@@ -95,7 +95,11 @@ func (a *Archiver) askAccess(ctx context.Context, id raftlog.ServerID) error {
 	if err != nil {
 		return err
 	}
-	conn := remoting.NewConn(stream, remoting.ClientOptions{Language: protocol.Go, Version: protocol.Version, Logger: a.Logger})
+	conn := remoting.NewConn(stream, remoting.ClientOptions{
+		Language: protocol.Go,
+		Version:  protocol.Version,
+		Logger:   a.Logger,
+	})
 	defer conn.Close()
 	switch response, err := conn.Invoke(ctx, &remoting.Command{Code: rpc.CodeCheckStore, Serialize: remoting.RocketMQ}); {
 	case err != nil:

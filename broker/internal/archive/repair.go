@@ -103,7 +103,13 @@ func (c *cleaner) repair(ctx context.Context, old *state.ArchivedInterval) error
 		return err
 	}
 	iv := &state.ArchivedInterval{Retentions: assignClasses(queues), GroupTime: old.GroupTime}
-	t := &transfer{uploader: u, task: repairing, tier: c.tier, endGroupTime: old.GroupTime, endWallTime: boundaries[at].WallTime}
+	t := &transfer{
+		uploader:     u,
+		task:         repairing,
+		tier:         c.tier,
+		endGroupTime: old.GroupTime,
+		endWallTime:  boundaries[at].WallTime,
+	}
 	t.pacer.currentRate = func() int64 { return c.UploadRate }
 	t.isObsolete = func() bool {
 		return !slices.ContainsFunc(awaitingRepair(c.Archiver), func(other *state.ArchivedInterval) bool { return other.Upload == old.Upload })

@@ -107,7 +107,11 @@ func (s *sizeTable) changes(archive *state.Archive) (all []*recount) {
 
 // count applies changes for the duration of a step, and reports whether it has applied them all.
 func (s *sizeTable) count(ctx context.Context, a *Archiver, archive *state.Archive, changes []*recount) (complete bool, err error) {
-	reader := tier.NewReader(tier.ReaderOptions{Store: a.Store, CacheBytes: indexCacheBytes, OnDamage: func(e *tier.DamagedError) { a.NoteDamage(e.Object) }})
+	reader := tier.NewReader(tier.ReaderOptions{
+		Store:      a.Store,
+		CacheBytes: indexCacheBytes,
+		OnDamage:   func(e *tier.DamagedError) { a.NoteDamage(e.Object) },
+	})
 	defer reader.Close()
 	view, began := reader.View(archive.Name, nil).Waiting(ctx), time.Now()
 	for batch := range slices.Chunk(changes, indexesAtOnce) {

@@ -88,7 +88,10 @@ func (c *cleaner) sweep(ctx context.Context, archive *state.Archive) error {
 		}
 		deleted = append(deleted, gone...)
 		for _, o := range m.objects {
-			isGone := slices.Contains(gone, state.ClassRef{Boundary: m.interval.Upload.Boundary, Class: o.Class}) || len(gone) == len(m.interval.Classes)
+			isGone := slices.Contains(gone, state.ClassRef{
+				Boundary: m.interval.Upload.Boundary,
+				Class:    o.Class,
+			}) || len(gone) == len(m.interval.Classes)
 			if !isGone {
 				lost = append(lost, state.ObjectName(archive.Name, m.interval.Upload, o))
 			}

@@ -102,8 +102,12 @@ func (u *uploader) seal(ctx context.Context) error {
 
 // upload archives the log from the end of the archive to a snapshot point.
 func (u *uploader) upload(ctx context.Context, archive *state.Archive, to state.Boundary) error {
-	in := tier.Interval{Upload: tier.Upload{Owner: archive.Owner, Term: uint64(u.term), Boundary: to.Index},
-		After: archive.Boundary, Start: archive.End, End: to.End}
+	in := tier.Interval{
+		Upload: tier.Upload{Owner: archive.Owner, Term: uint64(u.term), Boundary: to.Index},
+		After:  archive.Boundary,
+		Start:  archive.End,
+		End:    to.End,
+	}
 	name := uploadName{archive.Name, in.Upload}
 	if name == u.failed {
 		return u.abandoned
@@ -165,7 +169,12 @@ func (u *uploader) plan(in tier.Interval) (queues []queuePlan, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("queue %d of topic %s: %w", k.Queue, t.Name, err)
 		}
-		queues = append(queues, queuePlan{key: k, ordinals: ordinals, retention: u.retentionOf(t), pending: holdsPendingMessages(t)})
+		queues = append(queues, queuePlan{
+			key:       k,
+			ordinals:  ordinals,
+			retention: u.retentionOf(t),
+			pending:   holdsPendingMessages(t),
+		})
 	}
 	return queues, nil
 }

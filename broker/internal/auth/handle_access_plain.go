@@ -53,7 +53,12 @@ func (a *plainAdmin) updateWhitelist(*rpc.Request) error { return errWhitelist }
 // version responds with the version of the access records as the counter. The time of the last change is not stored.
 func (a *plainAdmin) version(r *rpc.Request) error {
 	version := protocol.DataVersion{Counter: int64(a.State.Access().Version)}
-	h := protocol.PlainVersionHeader{Version: string(version.Encode()), BrokerName: a.config.Name, BrokerAddr: a.config.Advertise, ClusterName: a.config.Cluster}
+	h := protocol.PlainVersionHeader{
+		Version:     string(version.Encode()),
+		BrokerName:  a.config.Name,
+		BrokerAddr:  a.config.Advertise,
+		ClusterName: a.config.Cluster,
+	}
 	r.Succeed(h.AppendFields(nil), nil)
 	return nil
 }
@@ -86,8 +91,12 @@ func (a *plainAdmin) put(r *rpc.Request) error {
 	if err := a.update(r, &u, &info); err != nil {
 		return err
 	}
-	perms := access.PlainPerms{DefaultTopic: h.DefaultTopicPerm, DefaultGroup: h.DefaultGroupPerm, Topics: splitList(h.TopicPerms),
-		Groups: splitList(h.GroupPerms)}
+	perms := access.PlainPerms{
+		DefaultTopic: h.DefaultTopicPerm,
+		DefaultGroup: h.DefaultGroupPerm,
+		Topics:       splitList(h.TopicPerms),
+		Groups:       splitList(h.GroupPerms),
+	}
 	rules, err := users.DecodeAccount(records, h.AccessKey).Rules.WithPlain(perms, a.config.Cluster)
 	if err != nil {
 		return rpc.Refuse(rpc.ErrBadParameter, "%s", err)

@@ -84,7 +84,11 @@ func (a *quotaAdmin) listQuotas(r *rpc.Request) error {
 	}
 	list := make([]admin.Quota, 0, len(found))
 	for subject, limits := range found {
-		list = append(list, admin.Quota{Subject: subject.String(), Limits: limits, SubjectExists: a.subjectExists(records, subject)})
+		list = append(list, admin.Quota{
+			Subject:       subject.String(),
+			Limits:        limits,
+			SubjectExists: a.subjectExists(records, subject),
+		})
 	}
 	slices.SortFunc(list, func(a, b admin.Quota) int { return strings.Compare(a.Subject, b.Subject) })
 	body, err := json.Marshal(list)

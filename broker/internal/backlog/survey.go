@@ -75,7 +75,12 @@ func (v *View) Survey() *Survey {
 	}
 	all, topicVersion := v.state.Topics()
 	groups, _ := v.state.Groups()
-	next := &Survey{Topics: make([]TopicSurvey, len(all)), Groups: make([]GroupSurvey, len(groups)), mark: changes.Until, topicVersion: topicVersion}
+	next := &Survey{
+		Topics:       make([]TopicSurvey, len(all)),
+		Groups:       make([]GroupSurvey, len(groups)),
+		mark:         changes.Until,
+		topicVersion: topicVersion,
+	}
 	oldTopics, oldGroups := last.Topics, last.Groups
 	var pace wait.Pacer
 	for i, t := range all {
@@ -140,7 +145,11 @@ func (v *View) readingsOf(group string) []Reading {
 
 func (v *View) reading(group string, t *state.Topic) Reading {
 	rec, _ := v.state.Subscription(group, t.Name)
-	r := Reading{Topic: t, isObsolete: rec.Obsolete(), Drained: rec.Status != subscription.Deleted && !IsLiteGroupOf(v.state, group, t.Name)}
+	r := Reading{
+		Topic:      t,
+		isObsolete: rec.Obsolete(),
+		Drained:    rec.Status != subscription.Deleted && !IsLiteGroupOf(v.state, group, t.Name),
+	}
 	for queue := range t.Queues() {
 		k := keyOf(t, queue)
 		at, generation, stored := v.state.ConsumerOffset(group, t.Name, queue)

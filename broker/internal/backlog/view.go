@@ -60,7 +60,13 @@ type finding struct {
 
 // New returns the view of a member's state.
 func New(s *state.State, config *settings.Settings, consumers Consumers, groupTime func() int64) *View {
-	return &View{state: s, settings: config, consumers: consumers, groupTime: groupTime, system: topics.SystemNames(config.Config())}
+	return &View{
+		state:     s,
+		settings:  config,
+		consumers: consumers,
+		groupTime: groupTime,
+		system:    topics.SystemNames(config.Config()),
+	}
 }
 
 // Unread is a message that has yet to be read.

@@ -147,7 +147,11 @@ func (s *sweep) follow(group string, t *state.Topic, readers []string) {
 	case !hasFloor && hasBacklog && len(readers) == 0:
 		return
 	case !hasFloor:
-		for _, c := range append(decided, state.OffsetCommit{Topic: t.Name, Queue: state.WholeTopic, Offset: state.Undecided}) {
+		for _, c := range append(decided, state.OffsetCommit{
+			Topic:  t.Name,
+			Queue:  state.WholeTopic,
+			Offset: state.Undecided,
+		}) {
 			c.Group, c.Generation = state.BroadcastFloor(group), 0
 			s.add(state.AppendStartOffsets(nil, []state.OffsetCommit{c}))
 		}
@@ -171,7 +175,12 @@ func (s *sweep) follow(group string, t *state.Topic, readers []string) {
 func (s *sweep) passOn(resets []state.OffsetCommit, readers []string) {
 	for _, c := range resets {
 		for _, name := range readers {
-			s.add(state.AppendResetOffset(nil, state.OffsetCommit{Group: name, Topic: c.Topic, Queue: c.Queue, Offset: c.Offset}))
+			s.add(state.AppendResetOffset(nil, state.OffsetCommit{
+				Group:  name,
+				Topic:  c.Topic,
+				Queue:  c.Queue,
+				Offset: c.Offset,
+			}))
 		}
 		s.add(state.AppendResetTold(nil, c))
 	}

@@ -25,7 +25,12 @@ var applyOrder = []string{catalogserver.KindAccess, catalogserver.KindSetting, c
 // apply proposes what was fetched, in entries of bounded size, and waits until they are applied. from is the position
 // that the fetch started at.
 func (s *session) apply(from state.CatalogPosition, fetched *catalogserver.Response) error {
-	to := state.CatalogPosition{Epoch: fetched.Epoch, Lineage: s.deps.Node.Lineage(), Revision: fetched.Revision, Version: from.Version}
+	to := state.CatalogPosition{
+		Epoch:    fetched.Epoch,
+		Lineage:  s.deps.Node.Lineage(),
+		Revision: fetched.Revision,
+		Version:  from.Version,
+	}
 	if to == from && !fetched.Complete {
 		return nil
 	}
@@ -95,8 +100,12 @@ type update struct {
 
 func (c *Catalog) newUpdate() *update {
 	return &update{
-		state: c.deps.State, config: c.deps.Config, held: c.deps.State.CatalogCopy().Get, fetched: catalogserver.Records{},
-		room: c.deps.TopicsMax - c.deps.State.TopicCount(), inUse: c.deps.InUse,
+		state:   c.deps.State,
+		config:  c.deps.Config,
+		held:    c.deps.State.CatalogCopy().Get,
+		fetched: catalogserver.Records{},
+		room:    c.deps.TopicsMax - c.deps.State.TopicCount(),
+		inUse:   c.deps.InUse,
 	}
 }
 

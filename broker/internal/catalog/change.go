@@ -134,15 +134,22 @@ func (c *Catalog) PutAccess(r *rpc.Request, version uint64, texts map[string]str
 // Unsubscribe deletes a subscription with its offsets in all broker groups, on behalf of r, as Submit does.
 func (c *Catalog) Unsubscribe(r *rpc.Request, group, topic string) error {
 	end := catalogserver.Lifetime{Ended: max(c.deps.Now().UnixMilli(), c.deps.State.WallTime())}
-	req := &catalogserver.Request{Op: catalogserver.OpChange, Records: catalogserver.EndSubscription(catalogserver.SubscriptionKey(topic, group), end)}
+	req := &catalogserver.Request{
+		Op:      catalogserver.OpChange,
+		Records: catalogserver.EndSubscription(catalogserver.SubscriptionKey(topic, group), end),
+	}
 	// The sync spares a subscription whose consumers the leader has noted as gone in the meantime.
-	return c.Submit(r, Change{special: req, Reserved: true, Cleanup: func(done raftlog.Completion) error {
-		if c.deps.InUse(group, topic) {
-			return rpc.Refuse(rpc.ErrBadParameter, "%s", admin.ErrInUse)
-		}
-		rec, _ := c.deps.State.Subscription(group, topic)
-		return c.deps.Proposer.ProposeReserved(state.AppendEndSubscription(nil, group, topic, rec.LastUsed, true), 1, done)
-	}})
+	return c.Submit(r, Change{
+		special:  req,
+		Reserved: true,
+		Cleanup: func(done raftlog.Completion) error {
+			if c.deps.InUse(group, topic) {
+				return rpc.Refuse(rpc.ErrBadParameter, "%s", admin.ErrInUse)
+			}
+			rec, _ := c.deps.State.Subscription(group, topic)
+			return c.deps.Proposer.ProposeReserved(state.AppendEndSubscription(nil, group, topic, rec.LastUsed, true), 1, done)
+		},
+	})
 }
 
 // Texts is the part of the catalog service that stores the NameServers' key-value entries.
@@ -173,7 +180,11 @@ func (change *Change) request(brokerGroup string) *catalogserver.Request {
 	if change.special != nil {
 		return change.special
 	}
-	req := &catalogserver.Request{Op: catalogserver.OpChange, DeleteSubscriptions: change.DeleteGroup, GroupDeletion: change.GroupDeletion}
+	req := &catalogserver.Request{
+		Op:                  catalogserver.OpChange,
+		DeleteSubscriptions: change.DeleteGroup,
+		GroupDeletion:       change.GroupDeletion,
+	}
 	add := func(rec *state.CatalogRecord) { req.Records = append(req.Records, rec) }
 	for _, t := range change.Topics {
 		add(topicRecord(brokerGroup, t))
@@ -277,7 +288,10 @@ func (s *session) begin(change *Change) (*catalogserver.Request, error) {
 		}
 	}
 	if change.access != nil && !change.independent && s.deps.State.Access().Version != change.accessVersion {
-		return nil, &catalogserver.Error{Failure: catalogserver.Conflict, Remark: "users or rules were changed at the same time; try again"}
+		return nil, &catalogserver.Error{
+			Failure: catalogserver.Conflict,
+			Remark:  "users or rules were changed at the same time; try again",
+		}
 	}
 	if overwritesPlacement(s.deps.State, change.Topics) {
 		return nil, catalogserver.ErrPlacementChanged

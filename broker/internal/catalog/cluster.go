@@ -75,8 +75,12 @@ func (s *session) prepare(ctx context.Context) error {
 	switch holds := s.server != nil && s.hasIdentity(); {
 	case holds && s.server.Epoch() == "":
 		return s.replaceCopy(s.server.Resume(catalogserver.Holder{
-			Surroundings: s.deps.Surroundings(), Offer: s.signed(s.offer()), Empty: s.Joining(), Renamed: s.isRenamed(),
-			Outdated: s.MayLackAccessControl(), First: s.firstRecords,
+			Surroundings: s.deps.Surroundings(),
+			Offer:        s.signed(s.offer()),
+			Empty:        s.Joining(),
+			Renamed:      s.isRenamed(),
+			Outdated:     s.MayLackAccessControl(),
+			First:        s.firstRecords,
 		}))
 	case holds:
 		return s.server.Identify(ctx, s.deps.Surroundings())
@@ -89,8 +93,11 @@ func (s *session) prepare(ctx context.Context) error {
 func (s *session) offer() *catalogserver.Request {
 	p := s.position()
 	return &catalogserver.Request{
-		Op: catalogserver.OpOffer, Epoch: p.Epoch, Revision: p.Revision,
-		Copy: s.deps.State.CatalogCopy().Records(""), Records: ownRecords(s.deps.State, s.deps.Config),
+		Op:       catalogserver.OpOffer,
+		Epoch:    p.Epoch,
+		Revision: p.Revision,
+		Copy:     s.deps.State.CatalogCopy().Records(""),
+		Records:  ownRecords(s.deps.State, s.deps.Config),
 	}
 }
 

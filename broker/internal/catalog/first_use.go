@@ -83,8 +83,11 @@ func (s *session) report(t *state.Topic, selector topicattr.Selector) {
 		}
 		rec := topicRecord(s.deps.Config.Name, reported)
 		rec.Created = Placements{s.Catalog}.TopicCreated(t.Name)
-		if _, err := s.request(s.ctx, &catalogserver.Request{Op: catalogserver.OpFirstUse, Epoch: s.position().Epoch,
-			Records: []*state.CatalogRecord{rec}}); err != nil {
+		if _, err := s.request(s.ctx, &catalogserver.Request{
+			Op:      catalogserver.OpFirstUse,
+			Epoch:   s.position().Epoch,
+			Records: []*state.CatalogRecord{rec},
+		}); err != nil {
 			return err
 		}
 		return s.catchUp(s.ctx)

@@ -28,7 +28,10 @@ func (c *Catalog) serving(term context.Context) (*session, error) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	if c.session == nil || c.session.server == nil || term.Err() != nil {
-		return nil, &catalogserver.Error{Failure: catalogserver.NotLeader, Remark: "the leader of the catalog group has changed"}
+		return nil, &catalogserver.Error{
+			Failure: catalogserver.NotLeader,
+			Remark:  "the leader of the catalog group has changed",
+		}
 	}
 	return c.session, nil
 }
@@ -38,7 +41,11 @@ func (c *Catalog) serving(term context.Context) (*session, error) {
 func (c *Catalog) Put(term context.Context, epoch string, rec *state.CatalogRecord) error {
 	s, err := c.serving(term)
 	if err == nil {
-		_, err = s.request(term, &catalogserver.Request{Op: catalogserver.OpChange, Epoch: epoch, Records: []*state.CatalogRecord{rec}})
+		_, err = s.request(term, &catalogserver.Request{
+			Op:      catalogserver.OpChange,
+			Epoch:   epoch,
+			Records: []*state.CatalogRecord{rec},
+		})
 	}
 	return err
 }

@@ -12,10 +12,21 @@ import (
 func (s *session) newLegacyTerm() *legacy.Term {
 	d := &s.deps
 	return &legacy.Term{
-		Replicated: d.Replicated, Ctx: s.ctx, Group: d.Config.Name, CatalogGroup: d.Group, Secret: d.Secrets.Own(),
+		Replicated:   d.Replicated,
+		Ctx:          s.ctx,
+		Group:        d.Config.Name,
+		CatalogGroup: d.Group,
+		Secret:       d.Secrets.Own(),
 		Follower: legacy.Follower{
-			Joining: s.Joining, Effect: s.effect, Request: s.request, Sync: s.sync, Retry: s.retry,
-			TakeTurn: s.takeTurn, EndTurn: s.endTurn, StartCopy: s.startCopy, CatchUp: s.catchUp,
+			Joining:   s.Joining,
+			Effect:    s.effect,
+			Request:   s.request,
+			Sync:      s.sync,
+			Retry:     s.retry,
+			TakeTurn:  s.takeTurn,
+			EndTurn:   s.endTurn,
+			StartCopy: s.startCopy,
+			CatchUp:   s.catchUp,
 			IsForeign: func() bool { return s.isRenamed() || s.isDetached() },
 			Tables:    func() []*state.CatalogRecord { return ownRecords(d.State, d.Config) },
 		},

@@ -49,7 +49,10 @@ func (c Placements) submitPlacement(r *rpc.Request, op catalogserver.Op, p *cata
 
 // SetState changes the state of any broker group on behalf of r, as Submit does.
 func (c Placements) SetState(r *rpc.Request, change placement.StateChange) error {
-	return c.Submit(r, Change{special: &catalogserver.Request{Op: catalogserver.OpSetState, StateChange: &change}, Reserved: true})
+	return c.Submit(r, Change{
+		special:  &catalogserver.Request{Op: catalogserver.OpSetState, StateChange: &change},
+		Reserved: true,
+	})
 }
 
 // Operate records an intent on behalf of r, as Submit does, and then calls recorded.
@@ -75,7 +78,12 @@ func (c Placements) OfferStream(ctx context.Context, term string, serve func(net
 	if s == nil {
 		return rpc.ErrNoLeader
 	}
-	_, err := s.request(ctx, &catalogserver.Request{Op: catalogserver.OpOfferStream, Epoch: c.position().Epoch, Body: []byte(term), Stream: serve})
+	_, err := s.request(ctx, &catalogserver.Request{
+		Op:     catalogserver.OpOfferStream,
+		Epoch:  c.position().Epoch,
+		Body:   []byte(term),
+		Stream: serve,
+	})
 	return err
 }
 

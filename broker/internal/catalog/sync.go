@@ -56,7 +56,11 @@ func (s *session) follow() {
 		})
 		for s.ctx.Err() == nil {
 			p := s.position()
-			resp, err := s.request(s.ctx, &catalogserver.Request{Op: catalogserver.OpWatch, Epoch: p.Epoch, Revision: p.Revision})
+			resp, err := s.request(s.ctx, &catalogserver.Request{
+				Op:       catalogserver.OpWatch,
+				Epoch:    p.Epoch,
+				Revision: p.Revision,
+			})
 			if err != nil {
 				s.pause(retryMin)
 			}
@@ -175,7 +179,11 @@ func (s *session) catchUp(ctx context.Context) error {
 // is made after the fetch, so the revision that is applied next, and that a later report names, is older.
 func (s *session) fetch(ctx context.Context) error {
 	from := s.position()
-	fetched, err := s.request(ctx, &catalogserver.Request{Op: catalogserver.OpFetch, Epoch: from.Epoch, Revision: from.Revision})
+	fetched, err := s.request(ctx, &catalogserver.Request{
+		Op:       catalogserver.OpFetch,
+		Epoch:    from.Epoch,
+		Revision: from.Revision,
+	})
 	if err != nil {
 		return err
 	}

@@ -72,7 +72,10 @@ func (s *Server) placeEverywhere(topic *state.CatalogRecord) (records []*state.C
 		case open && !known && time.Since(s.began) < 2*WatchTime: // it may not have found this leader yet
 			return nil, errBusy
 		case (open && upgraded == true) || group.Name == topic.Scope:
-			records = append(records, &state.CatalogRecord{CatalogKey: state.CatalogKey{Kind: KindTopic, Scope: group.Name, Name: topic.Name}, Value: topic.Value})
+			records = append(records, &state.CatalogRecord{
+				CatalogKey: state.CatalogKey{Kind: KindTopic, Scope: group.Name, Name: topic.Name},
+				Value:      topic.Value,
+			})
 		}
 	}
 	return records, nil

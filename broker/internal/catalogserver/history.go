@@ -41,7 +41,11 @@ func (h History) Head() Branch { return h.Branches[len(h.Branches)-1] }
 // branched returns the history with a new branch that follows a revision.
 func (h History) branched(after uint64) History {
 	kept := slices.Clone(h.Branches[max(len(h.Branches)+1-historyMax, 0):])
-	h.Branches = append(kept, Branch{ID: rand.Text()[:16], After: after, Began: max(time.Now().UnixMilli(), h.Head().Began+1)})
+	h.Branches = append(kept, Branch{
+		ID:    rand.Text()[:16],
+		After: after,
+		Began: max(time.Now().UnixMilli(), h.Head().Began+1),
+	})
 	return h
 }
 

@@ -145,7 +145,11 @@ func (s placements) planResize(op, old *placement.Operation) ([]*state.CatalogRe
 
 // orphan returns the operation for a resize that a command has begun by itself. It has no consent, and no time limit.
 func orphan(topic string, resize *placement.Resize) *placement.Operation {
-	intent := placement.Intent{Subject: placement.Subject{Topic: topic}, To: resize.To, Cancel: resize.Phase == placement.Reverting}
+	intent := placement.Intent{
+		Subject: placement.Subject{Topic: topic},
+		To:      resize.To,
+		Cancel:  resize.Phase == placement.Reverting,
+	}
 	return &placement.Operation{Intent: intent, ID: rand.Text(), Begun: true}
 }
 

@@ -192,7 +192,12 @@ func seed(h *Holder, base *offer, epoch string) (_ []*state.CatalogRecord, revis
 	}
 	added = append(added, h.clusterRecord(cluster), encode(HistoryKey, history.branched(base.revision)))
 	for _, rec := range added {
-		records[rec.CatalogKey] = &state.CatalogRecord{CatalogKey: rec.CatalogKey, Value: rec.Value, Revision: revision, Created: revision}
+		records[rec.CatalogKey] = &state.CatalogRecord{
+			CatalogKey: rec.CatalogKey,
+			Value:      rec.Value,
+			Revision:   revision,
+			Created:    revision,
+		}
 	}
 	return slices.SortedFunc(maps.Values(records), func(a, b *state.CatalogRecord) int { return cmp.Compare(a.Revision, b.Revision) }), revision
 }

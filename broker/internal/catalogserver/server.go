@@ -52,7 +52,16 @@ type Server struct {
 
 // New returns a server that works until term ends.
 func New(term context.Context, group string, s *state.State, node Node, l Legacy) *Server {
-	return &Server{began: time.Now(), term: term, group: group, state: s, node: node, legacy: l, writing: make(chan struct{}, 1), changed: make(chan struct{})}
+	return &Server{
+		began:   time.Now(),
+		term:    term,
+		group:   group,
+		state:   s,
+		node:    node,
+		legacy:  l,
+		writing: make(chan struct{}, 1),
+		changed: make(chan struct{}),
+	}
 }
 
 // ServeConn passes the requests on a connection to answer, one at a time, until the connection ends.

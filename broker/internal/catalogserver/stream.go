@@ -53,16 +53,19 @@ func (s *Server) holdOffer(req *Request) (*Response, error) {
 	from := s.offers.of(s.term, req.Group, string(req.Body))
 	select {
 	case taken := <-from.dials:
-		return &Response{Taken: true, stream: func(raw net.Conn) {
-			ctx, closed := context.WithCancel(from.ctx)
-			defer closed()
-			select {
-			case taken <- stream{raw, closed}:
-				<-ctx.Done()
-			case <-ctx.Done():
-			case <-time.After(responseTime): // the dial has given up
-			}
-		}}, nil
+		return &Response{
+			Taken: true,
+			stream: func(raw net.Conn) {
+				ctx, closed := context.WithCancel(from.ctx)
+				defer closed()
+				select {
+				case taken <- stream{raw, closed}:
+					<-ctx.Done()
+				case <-ctx.Done():
+				case <-time.After(responseTime): // the dial has given up
+				}
+			},
+		}, nil
 	case <-time.After(WatchTime):
 		return &Response{}, nil
 	case <-from.ctx.Done():

@@ -86,7 +86,10 @@ func planSubscriptions(s *Server, req *Request) (records []*state.CatalogRecord)
 		case group == req.DeleteSubscriptions:
 			records = append(records, tombstone(rec.CatalogKey))
 		case topic == deletedTopic && rec.Kind == KindSubscription && s.hasIdentity():
-			records = append(records, EndSubscription(rec.CatalogKey, Lifetime{Ended: time.Now().UnixMilli(), TopicDeleted: true})...)
+			records = append(records, EndSubscription(rec.CatalogKey, Lifetime{
+				Ended:        time.Now().UnixMilli(),
+				TopicDeleted: true,
+			})...)
 		}
 	}
 	return withoutOldestEnds(catalog.Records, records)

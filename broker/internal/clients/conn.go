@@ -86,7 +86,10 @@ const ConnKey = "raftmq.line"
 
 func (c *remoteConn) withConnID(req *remoting.Command) *remoting.Command {
 	to := *req
-	to.Ext = append(append(make(protocol.Fields, 0, len(req.Ext)+1), req.Ext...), protocol.Field{Key: ConnKey, Value: strconv.FormatUint(c.peerConnID, 10)})
+	to.Ext = append(append(make(protocol.Fields, 0, len(req.Ext)+1), req.Ext...), protocol.Field{
+		Key:   ConnKey,
+		Value: strconv.FormatUint(c.peerConnID, 10),
+	})
 	to.Serialize = remoting.RocketMQ
 	return &to
 }

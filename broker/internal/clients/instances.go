@@ -193,7 +193,10 @@ func (c Consumers) Puller(group, topic string, from Origin, version int64) Pulle
 	if g == nil {
 		return Puller{}
 	}
-	p := Puller{GroupSubscription: GroupSubscription{g.described, g.broadcasts(), g.subscriptions[topic]}, Variants: g.variantsOf(topic)}
+	p := Puller{
+		GroupSubscription: GroupSubscription{g.described, g.broadcasts(), g.subscriptions[topic]},
+		Variants:          g.variantsOf(topic),
+	}
 	if p.Subscription != nil {
 		p.Version = p.Subscription.Data.SubVersion
 	}

@@ -36,7 +36,12 @@ func (c *Registry) List(group string) []Info {
 		}
 		one := byID[ch.ClientID]
 		if one == nil {
-			one = &Info{ID: ch.ClientID, Address: ch.Conn.RemoteAddr().String(), Language: ch.Language.String(), Version: protocol.VersionName(ch.Version)}
+			one = &Info{
+				ID:       ch.ClientID,
+				Address:  ch.Conn.RemoteAddr().String(),
+				Language: ch.Language.String(),
+				Version:  protocol.VersionName(ch.Version),
+			}
 			byID[ch.ClientID] = one
 		}
 		if one.User == "" && ch.Account != nil {

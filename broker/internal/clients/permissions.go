@@ -37,8 +37,11 @@ func (c *Registry) MayActAs(r *rpc.Request, group, clientID string) error {
 	if user == "" || r.Account.Super || !c.auth.AuthenticationEnabled() || !c.hasOtherUser(r, group, clientID) {
 		return nil
 	}
-	return c.auth.Deny(r, users.Denial{Reason: users.NoRule, Text: "User:" + user + " cannot act as client " +
-		rpc.Truncate(clientID) + " of consumer group " + group + ": another user is connected with that client id"}, true)
+	return c.auth.Deny(r, users.Denial{
+		Reason: users.NoRule,
+		Text: "User:" + user + " cannot act as client " +
+			rpc.Truncate(clientID) + " of consumer group " + group + ": another user is connected with that client id",
+	}, true)
 }
 
 // hasOtherUser reports whether a user other than that of r is connected with clientID in a consumer group. It is false

@@ -29,7 +29,11 @@ type remoteKey struct{ stream, peerConnID uint64 }
 func (c *Registry) Report(conn uint64) *remoting.Command {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	req := &remoting.Command{Code: rpc.CodeClientReport, Serialize: remoting.RocketMQ, Ext: protocol.Fields{{Key: ConnKey, Value: strconv.FormatUint(conn, 10)}}}
+	req := &remoting.Command{
+		Code:      rpc.CodeClientReport,
+		Serialize: remoting.RocketMQ,
+		Ext:       protocol.Fields{{Key: ConnKey, Value: strconv.FormatUint(conn, 10)}},
+	}
 	ch := c.clientLocked(conn)
 	if ch == nil {
 		return req

@@ -57,7 +57,12 @@ func (c Consumers) Declared(group string) (all []protocol.ConsumerData, complete
 		return nil, complete
 	}
 	for _, ch := range g.channels {
-		d := protocol.ConsumerData{GroupName: group, ConsumeType: g.consumeType, ConsumeFromWhere: g.fromWhere, SubscriptionDataSet: ch.subscriptionData()}
+		d := protocol.ConsumerData{
+			GroupName:           group,
+			ConsumeType:         g.consumeType,
+			ConsumeFromWhere:    g.fromWhere,
+			SubscriptionDataSet: ch.subscriptionData(),
+		}
 		if ch.subscriptions == nil {
 			d.SubscriptionDataSet, complete = g.consumerData().SubscriptionDataSet, false
 		}

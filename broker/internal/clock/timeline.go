@@ -49,7 +49,14 @@ type mark struct {
 
 // NewTimeline returns an empty timeline. stored returns the newest store timestamp that was applied.
 func NewTimeline(roles *replica.Roles, store *Store, stored func() int64, status func() raftlog.Status) *Timeline {
-	return &Timeline{start: time.Now(), suspended: awake.Suspended, roles: roles, clock: store, newestStored: stored, status: status}
+	return &Timeline{
+		start:        time.Now(),
+		suspended:    awake.Suspended,
+		roles:        roles,
+		clock:        store,
+		newestStored: stored,
+		status:       status,
+	}
 }
 
 // Now returns local monotonic time in ms. It keeps counting while the machine is suspended.

@@ -126,8 +126,16 @@ func (c *Compactor) carryAgain(b *batch, k consumequeue.Key, s compacted.Survivo
 
 func (c *Compactor) carryOriginals(b *batch, k consumequeue.Key, ordinals offset.Range) (err error) {
 	readErr := c.State.ExportMessages(k, ordinals, true, func(m tier.Message) bool {
-		err = b.carry(state.SurvivorCopy{Queue: k, Ordinal: m.Ordinal, Original: m.Unit.Position, AgesSince: m.GroupTime,
-			TagsCode: m.Unit.TagsCode, StoreTime: m.StoreTime, IndexHashes: m.KeyHashes, Stored: m.Stored}, m.Unit.Position)
+		err = b.carry(state.SurvivorCopy{
+			Queue:       k,
+			Ordinal:     m.Ordinal,
+			Original:    m.Unit.Position,
+			AgesSince:   m.GroupTime,
+			TagsCode:    m.Unit.TagsCode,
+			StoreTime:   m.StoreTime,
+			IndexHashes: m.KeyHashes,
+			Stored:      m.Stored,
+		}, m.Unit.Position)
 		return err == nil
 	})
 	return cmp.Or(readErr, err)

@@ -30,7 +30,11 @@ type window struct {
 }
 
 func newWindow(horizon offset.Queue) *window {
-	return &window{ordinals: offset.Range{Min: horizon, Max: horizon}, last: map[string]offset.Queue{}, replaces: map[offset.Queue]offset.Queue{}}
+	return &window{
+		ordinals: offset.Range{Min: horizon, Max: horizon},
+		last:     map[string]offset.Queue{},
+		replaces: map[offset.Queue]offset.Queue{},
+	}
 }
 
 // add extends the window by the next message, and reports whether there is room for more. A message without a key never
@@ -102,8 +106,15 @@ func (c *Compactor) copyLast(b *batch, k consumequeue.Key, w *window) (err error
 			replaces = -1
 		}
 		err = b.copy(&state.SurvivorCopy{
-			Queue: k, Ordinal: m.Ordinal, Horizon: horizon, Replaces: replaces, KeyHash: compacted.Hash(compacted.Key(message.StoredProperties(m.Stored))),
-			TagsCode: m.Unit.TagsCode, StoreTime: m.StoreTime, IndexHashes: m.KeyHashes, Stored: m.Stored,
+			Queue:       k,
+			Ordinal:     m.Ordinal,
+			Horizon:     horizon,
+			Replaces:    replaces,
+			KeyHash:     compacted.Hash(compacted.Key(message.StoredProperties(m.Stored))),
+			TagsCode:    m.Unit.TagsCode,
+			StoreTime:   m.StoreTime,
+			IndexHashes: m.KeyHashes,
+			Stored:      m.Stored,
 		}, m.Unit.Position)
 		horizon = m.Ordinal + 1
 		return err == nil

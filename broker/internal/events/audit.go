@@ -64,8 +64,13 @@ func (rec *Recorder) Audit(r *rpc.Request) {
 	if !changes {
 		return
 	}
-	c := Change{Request: cmp.Or(r.Rule.Name, strconv.Itoa(int(r.Code))), On: strings.Join(on, " "),
-		With: strings.TrimSpace(formatFields(r.Ext) + " " + formatACLRules(r) + formatPause(r)), From: r.Origin(), Action: actionOf(r)}
+	c := Change{
+		Request: cmp.Or(r.Rule.Name, strconv.Itoa(int(r.Code))),
+		On:      strings.Join(on, " "),
+		With:    strings.TrimSpace(formatFields(r.Ext) + " " + formatACLRules(r) + formatPause(r)),
+		From:    r.Origin(),
+		Action:  actionOf(r),
+	}
 	if info, ok := protocol.Lookup(r.Code); ok {
 		c.Request = info.Name
 	}

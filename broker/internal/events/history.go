@@ -23,8 +23,12 @@ const (
 // event number.
 func History(all []*state.Event) []state.Event {
 	c := correlator{
-		ends: map[leaderTerm][]*state.Event{}, firstSends: map[string]*state.Event{}, hidden: map[*state.Event]bool{},
-		lifecycle: map[string]string{}, stalls: map[string]*state.Event{}, stallEnds: map[*state.Event]*state.Event{},
+		ends:       map[leaderTerm][]*state.Event{},
+		firstSends: map[string]*state.Event{},
+		hidden:     map[*state.Event]bool{},
+		lifecycle:  map[string]string{},
+		stalls:     map[string]*state.Event{},
+		stallEnds:  map[*state.Event]*state.Event{},
 	}
 	for _, e := range all {
 		c.index(e)

@@ -44,8 +44,15 @@ type keySearch func(hash uint32, from offset.Physical, max int) (found []offset.
 // NewPending returns the pending messages of one kind, which are stored in queue 0 of topic.
 func NewPending(replicated rpc.Replicated, writer *Writer, metrics *stats.Metrics, logger hclog.Logger, kind state.Waiting, topic string) Pending {
 	return Pending{
-		Replicated: replicated, Writer: writer, Metrics: metrics, Kind: kind, topic: topic, FindByKey: replicated.State.FindFrom,
-		Messages: replicated.State.NonBlocking(), DueTimes: &DueTimes{}, Logger: logger,
+		Replicated: replicated,
+		Writer:     writer,
+		Metrics:    metrics,
+		Kind:       kind,
+		topic:      topic,
+		FindByKey:  replicated.State.FindFrom,
+		Messages:   replicated.State.NonBlocking(),
+		DueTimes:   &DueTimes{},
+		Logger:     logger,
 	}
 }
 

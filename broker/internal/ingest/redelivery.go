@@ -41,7 +41,10 @@ func ToDeadLetter(m *message.Message, target *state.Topic, host netip.AddrPort, 
 	original := msginfo.WithoutClaimedOrigin(m)
 	Redeliver(m, target, host)
 	m.ReconsumeTimes += int32(max(deliveries, 1)) - 1
-	withOrigin := message.SetProperties(m.Properties, message.KeyValue{Name: message.PropertyDLQOriginTopic, Value: origin},
+	withOrigin := message.SetProperties(m.Properties, message.KeyValue{
+		Name:  message.PropertyDLQOriginTopic,
+		Value: origin,
+	},
 		message.KeyValue{Name: message.PropertyDLQOriginMessageID, Value: id})
 	choices := []string{withOrigin, m.Properties, original}
 	m.Properties = choices[slices.IndexFunc(choices, func(p string) bool { return len(p) <= message.PropertiesMax })]

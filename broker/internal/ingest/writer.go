@@ -36,7 +36,12 @@ type Record struct {
 // NewRecord returns the record for m, whose properties, topic and queue must be final. It computes the tags code and
 // the key hashes.
 func NewRecord(topic *state.Topic, m message.Message) Record {
-	return Record{Topic: topic, Msg: m, TagsCode: msginfo.TagsCode(m.Properties), KeyHashes: msginfo.AppendKeyHashes(nil, m.Topic, m.Properties)}
+	return Record{
+		Topic:     topic,
+		Msg:       m,
+		TagsCode:  msginfo.TagsCode(m.Properties),
+		KeyHashes: msginfo.AppendKeyHashes(nil, m.Topic, m.Properties),
+	}
 }
 
 // Count returns the number of messages in r.
@@ -110,7 +115,12 @@ type Writer struct {
 // NewWriter returns a writer that proposes through p with the timestamps of c. space reports the disk space of the log,
 // and intervalRoom how many bytes may still be appended until a snapshot point is due.
 func NewWriter(p rpc.Proposer, c *clock.Store, space func() commitlog.Space, intervalRoom func() int64) *Writer {
-	w := &Writer{proposer: p, clock: c, interval: intervalLimiter{proposer: p, room: intervalRoom}, Headroom: &Headroom{space: space, CheckDue: wait.NewBell()}}
+	w := &Writer{
+		proposer: p,
+		clock:    c,
+		interval: intervalLimiter{proposer: p, room: intervalRoom},
+		Headroom: &Headroom{space: space, CheckDue: wait.NewBell()},
+	}
 	w.encoder = w.encode // bound once, because each use of a method value allocates
 	return w
 }

@@ -148,7 +148,11 @@ func (m *Manager) Change(r *rpc.Request, resolve Resolver) error {
 	if holderDied {
 		h.Suspend = m.deaths.including(p).count <= freeDeaths
 	}
-	next := protocol.ChangeInvisibleTimeResponseHeader{PopTime: max(token, p.Fence), InvisibleTime: h.InvisibleTime, ReviveQueue: target.Receipt.ReviveQueue}
+	next := protocol.ChangeInvisibleTimeResponseHeader{
+		PopTime:       max(token, p.Fence),
+		InvisibleTime: h.InvisibleTime,
+		ReviveQueue:   target.Receipt.ReviveQueue,
+	}
 	return m.ChargedTo(r).ProposeReserved(p.appendChange(commands, token, lasts, h.Suspend), count, rpc.OutcomeFunc(func(o raftlog.Outcome) {
 		defer r.Recover()
 		switch {

@@ -67,11 +67,20 @@ func (p Popped) settle(followed bool) []byte {
 func (p Popped) appendChange(dst []byte, token int64, d time.Duration, uncounted bool) []byte {
 	if p.queue.isLight {
 		return light.AppendRenewal(dst, &light.Renewal{
-			Queue: p.queue.Topic, Group: p.queue.Group, Fence: token, Lease: d, Suspend: uncounted, Messages: []light.Delivery{{Offset: p.Message, Fence: p.Fence}},
+			Queue:    p.queue.Topic,
+			Group:    p.queue.Group,
+			Fence:    token,
+			Lease:    d,
+			Suspend:  uncounted,
+			Messages: []light.Delivery{{Offset: p.Message, Fence: p.Fence}},
 		})
 	}
 	return state.AppendChangeLeases(dst, &state.LeaseChange{
-		GroupQueue: p.queue.GroupQueue, Fence: token, Lease: d, Uncounted: uncounted, Messages: []state.Delivery{{Message: p.Message, Fence: p.Fence}},
+		GroupQueue: p.queue.GroupQueue,
+		Fence:      token,
+		Lease:      d,
+		Uncounted:  uncounted,
+		Messages:   []state.Delivery{{Message: p.Message, Fence: p.Fence}},
 	})
 }
 

@@ -37,7 +37,10 @@ func inventoryOf(records []*state.CatalogRecord, skip int, secret []byte) (inv a
 		mac := hmac.New(sha256.New, secret)
 		fmt.Fprintf(mac, "catalog inventory %s %q %s", rec.Kind, rec.Name, rec.Value)
 		inv.Items = append(inv.Items, admin.InventoryItem{
-			Kind: rec.Kind, Name: rec.Name, Digest: hex.EncodeToString(mac.Sum(nil)[:12]), Everywhere: catalogserver.IsAccessControl(rec.CatalogKey),
+			Kind:       rec.Kind,
+			Name:       rec.Name,
+			Digest:     hex.EncodeToString(mac.Sum(nil)[:12]),
+			Everywhere: catalogserver.IsAccessControl(rec.CatalogKey),
 		})
 	}
 	return inv

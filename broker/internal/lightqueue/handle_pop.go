@@ -57,10 +57,16 @@ func (h *popHandler) Rules() []rpc.Rule {
 		Handle: h.change, ErrorFields: lease.ChangeErrorFields,
 	}}
 	for _, code := range []int32{protocol.CodePeekMessage, protocol.CodeNotification, protocol.CodePollingInfo} {
-		rules = append(rules, rpc.Rule{Code: code, Claims: h.claims, Class: protocol.Consume, Needs: needs,
-			Follower: rpc.FollowerForwards, Handle: func(r *rpc.Request) error {
+		rules = append(rules, rpc.Rule{
+			Code:     code,
+			Claims:   h.claims,
+			Class:    protocol.Consume,
+			Needs:    needs,
+			Follower: rpc.FollowerForwards,
+			Handle: func(r *rpc.Request) error {
 				return rpc.Refuse(rpc.ErrNotSupported, "request type %d is not supported for light queues; use a pull or a pop", r.Code)
-			}})
+			},
+		})
 	}
 	return rules
 }
@@ -293,10 +299,15 @@ func (h *popHandler) lease(messages state.MessageReader, p *pop, now int64) (pau
 	}
 	take, batch, waitsForOthers, err := h.plan(messages, p, state.LightPop{
 		LightRead: state.LightRead{
-			Queue: p.queue.Name, Count: grant.Messages(int(p.header.MaxMsgNums)), BytesMax: grant.Bytes(lease.ResponseBytesMax),
-			Reserve: p.r.ReserveReply,
+			Queue:    p.queue.Name,
+			Count:    grant.Messages(int(p.header.MaxMsgNums)),
+			BytesMax: grant.Bytes(lease.ResponseBytesMax),
+			Reserve:  p.r.ReserveReply,
 		},
-		Group: p.group.Name, Ordered: p.ordered, Attempt: p.attemptHash(), GroupTime: now,
+		Group:     p.group.Name,
+		Ordered:   p.ordered,
+		Attempt:   p.attemptHash(),
+		GroupTime: now,
 	})
 	bytes := 0
 	for _, m := range batch.Messages {
@@ -338,9 +349,11 @@ func (h *popHandler) admit(p *pop) (*quota.Grant, bool) {
 	}
 	return h.Quotas.AdmitRead(p.r, quota.Read{
 		Subjects: quota.Subjects{User: p.r.Account.UserName(), Topic: p.queue.Topic.Name, Group: p.group.Name},
-		Messages: int(p.header.MaxMsgNums), Bytes: lease.ResponseBytesMax, PollTime: lease.PollTime(p.r.Ext),
-		Resume: func() { h.start(p) },
-		Expire: func(remark string) { p.respondEmpty(protocol.PollingTimeout, remark) },
+		Messages: int(p.header.MaxMsgNums),
+		Bytes:    lease.ResponseBytesMax,
+		PollTime: lease.PollTime(p.r.Ext),
+		Resume:   func() { h.start(p) },
+		Expire:   func(remark string) { p.respondEmpty(protocol.PollingTimeout, remark) },
 	})
 }
 
@@ -364,8 +377,12 @@ func (h *popHandler) respond(p *pop, fence int64, batch *state.LightBatch, lease
 	header := lease.ResponseHeader(p.header.InvisibleTime, p.ordered)
 	header.PopTime, header.Rest = fence, int64(max(batch.Queue.Next-batch.Next, 0))
 	receipt := protocol.Receipt{
-		StartOffset: int64(leases[0].Offset), PopTime: fence, InvisibleTime: header.InvisibleTime, ReviveQueue: header.ReviveQueue,
-		Mark: protocol.MarkTopic, BrokerName: h.settings.Config().Name,
+		StartOffset:   int64(leases[0].Offset),
+		PopTime:       fence,
+		InvisibleTime: header.InvisibleTime,
+		ReviveQueue:   header.ReviveQueue,
+		Mark:          protocol.MarkTopic,
+		BrokerName:    h.settings.Config().Name,
 	}
 	var body []byte
 	var delivered []int64

@@ -47,7 +47,11 @@ func (s *Queues) List(req lightadmin.Request) (page lightadmin.Page, found bool)
 func (s *Queues) summary(q light.Queue) lightadmin.Queue {
 	held, now := s.State.LightRange(q.Name), s.groupTime()
 	summary := lightadmin.Queue{
-		Name: q.Name, MinOffset: int64(held.Min), MaxOffset: int64(held.Max), SinceWriteMillis: max(now-q.LastWrite, 0), SinceUseMillis: max(now-q.LastUse, 0),
+		Name:             q.Name,
+		MinOffset:        int64(held.Min),
+		MaxOffset:        int64(held.Max),
+		SinceWriteMillis: max(now-q.LastWrite, 0),
+		SinceUseMillis:   max(now-q.LastUse, 0),
 	}
 	_, summary.LiteTopic, _ = topicattr.SplitLiteQueue(q.Name)
 	if parent := s.State.TopicByID(q.Parent); parent != nil {

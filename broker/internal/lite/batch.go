@@ -100,7 +100,10 @@ func (b *batch) read(name string, expired []light.Lease, count, bytesMax int) {
 	p := b.poll
 	pop := state.LightPop{
 		LightRead: state.LightRead{Queue: p.binding.queue(name), Count: count, BytesMax: bytesMax},
-		Group:     p.binding.group.Name, Ordered: true, Attempt: p.attempt, GroupTime: b.GroupClock.Now(),
+		Group:     p.binding.group.Name,
+		Ordered:   true,
+		Attempt:   p.attempt,
+		GroupTime: b.GroupClock.Now(),
 	}
 	reserving := pop // a job keeps pop for longer than the request
 	reserving.Reserve = p.rpc.ReserveReply
@@ -144,7 +147,12 @@ func (b *batch) propose() {
 		take.Fence, take.Lease, take.Followed = b.fence, lease.Duration(b.poll.header.InvisibleTime), len(one.behind) > 0
 		commands, one.result, count = light.AppendTake(commands, take), count, count+1
 		if take.Followed {
-			commands, count = light.AppendRenewal(commands, &light.Renewal{Queue: take.Queue, Group: take.Group, Fence: b.fence, Messages: one.behind}), count+1
+			commands, count = light.AppendRenewal(commands, &light.Renewal{
+				Queue:    take.Queue,
+				Group:    take.Group,
+				Fence:    b.fence,
+				Messages: one.behind,
+			}), count+1
 		}
 	}
 	if err := b.ChargedTo(b.poll.rpc).ProposeReserved(commands, count, b); err != nil {
@@ -234,7 +242,10 @@ func (b *batch) respond(granted []part) {
 	}
 	header := p.responseHeader(b.fence, lost)
 	header.OrderCounts = strings.Join(counts, ";")
-	b.Metrics.RecordDelivery(stats.GroupTopic{Group: p.binding.group.Name, Topic: p.binding.parent.ID}, len(counts), len(body), time.Since(p.rpc.Received))
+	b.Metrics.RecordDelivery(stats.GroupTopic{
+		Group: p.binding.group.Name,
+		Topic: p.binding.parent.ID,
+	}, len(counts), len(body), time.Since(p.rpc.Received))
 	p.rpc.Respond(protocol.Success, protocol.PullFound, lease.AppendSuspects(header.AppendFields(nil), suspects), body)
 }
 

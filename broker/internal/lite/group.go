@@ -81,8 +81,17 @@ func holderKey(attempt uint64) uint32              { return uint32(attempt >> 32
 
 func newGroup(ix *index, b *binding) *group {
 	g := &group{
-		ix: ix, name: b.group.Name, config: b.group, parent: b.parent.ID, prefix: b.queue(""), sessions: map[string]*session{}, holders: map[uint32]*holder{},
-		topics: map[string]*busyTopic{}, unlisted: map[string]*fifo[*session]{}, fetched: map[string]chan struct{}{}, attempts: map[uint64][]string{},
+		ix:       ix,
+		name:     b.group.Name,
+		config:   b.group,
+		parent:   b.parent.ID,
+		prefix:   b.queue(""),
+		sessions: map[string]*session{},
+		holders:  map[uint32]*holder{},
+		topics:   map[string]*busyTopic{},
+		unlisted: map[string]*fifo[*session]{},
+		fetched:  map[string]chan struct{}{},
+		attempts: map[uint64][]string{},
 	}
 	if b.Wildcard {
 		g.shared = &inbox{}
@@ -102,8 +111,12 @@ func (g *group) session(clientID string) *session {
 	if s != nil {
 		return s
 	}
-	s = &session{Client: litesub.Client{Group: g.name, ID: strings.Clone(clientID)}, inbox: g.shared,
-		holder: g.holder(hash32(clientID)), polls: map[uint64]*poll{}}
+	s = &session{
+		Client: litesub.Client{Group: g.name, ID: strings.Clone(clientID)},
+		inbox:  g.shared,
+		holder: g.holder(hash32(clientID)),
+		polls:  map[uint64]*poll{},
+	}
 	g.sessions[s.ID] = s
 	s.holder.sessions++
 	if s.inbox == nil {

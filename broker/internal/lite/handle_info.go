@@ -59,8 +59,12 @@ func (h infoHandler) broker(r *rpc.Request) error {
 	}
 	queues := h.State.Light().Usage().Queues
 	info := protocol.BrokerLiteInfo{
-		StoreType: "raftmq", QueueCount: queues, LightQueues: queues, LightQueuesMax: cmp.Or(h.Settings.Config().LightQueuesMax, light.QueuesMax),
-		Groups: map[string][]string{}, Expirations: map[string]int{},
+		StoreType:      "raftmq",
+		QueueCount:     queues,
+		LightQueues:    queues,
+		LightQueuesMax: cmp.Or(h.Settings.Config().LightQueuesMax, light.QueuesMax),
+		Groups:         map[string][]string{},
+		Expirations:    map[string]int{},
 	}
 	all, _ := h.State.Topics()
 	for _, t := range all {
@@ -90,7 +94,10 @@ func (h infoHandler) parent(r *rpc.Request) error {
 		return err
 	}
 	return r.SucceedWith(protocol.ParentTopicInfo{
-		Topic: t.Name, Expiration: expirationMinutes(t), Groups: namesOf(h.visibleGroups(r, t)), LiteTopics: h.State.Light().Count(t.ID),
+		Topic:       t.Name,
+		Expiration:  expirationMinutes(t),
+		Groups:      namesOf(h.visibleGroups(r, t)),
+		LiteTopics:  h.State.Light().Count(t.ID),
 		LightQueues: h.State.Light().Usage().Queues,
 	})
 }
@@ -151,7 +158,12 @@ func (h infoHandler) client(r *rpc.Request) error {
 		return err
 	}
 	subscribed, evicted := subscriptionsOf(h.State, litesub.Client{Group: header.Group, ID: header.ClientID})
-	info := protocol.LiteClientInfo{ParentTopic: b.parent.Name, Group: header.Group, ClientID: header.ClientID, LiteTopicCount: len(subscribed)}
+	info := protocol.LiteClientInfo{
+		ParentTopic:    b.parent.Name,
+		Group:          header.Group,
+		ClientID:       header.ClientID,
+		LiteTopicCount: len(subscribed),
+	}
 	for _, name := range subscribed[:min(len(subscribed), int(max(header.MaxCount, 0)), listedMax)] {
 		info.LightQueues = append(info.LightQueues, b.queue(name))
 	}
@@ -201,7 +213,12 @@ func (h infoHandler) group(r *rpc.Request) error {
 	if err := h.Auth.May(r, rpc.TopicResource(b.parent.Name), access.Get); err != nil { // the names of lite topics belong to their parent
 		return err
 	}
-	empty := protocol.LiteGroupInfo{Group: b.group.Name, ParentTopic: b.parent.Name, LiteTopic: header.LiteTopic, Oldest: -1}
+	empty := protocol.LiteGroupInfo{
+		Group:       b.group.Name,
+		ParentTopic: b.parent.Name,
+		LiteTopic:   header.LiteTopic,
+		Oldest:      -1,
+	}
 	describe := func() (err error) {
 		info := empty
 		if header.LiteTopic == "" {
@@ -226,7 +243,11 @@ func describeOffsets(info *protocol.LiteGroupInfo, s *state.State, messages stat
 		return nil
 	}
 	c = backlog.WithoutRemoved(s, q, c)
-	info.Lag, info.Offsets = c.Lag(q), &protocol.OffsetWrapper{BrokerOffset: int64(q.Next), ConsumerOffset: int64(c.Offset()), PullOffset: int64(c.Next)}
+	info.Lag, info.Offsets = c.Lag(q), &protocol.OffsetWrapper{
+		BrokerOffset:   int64(q.Next),
+		ConsumerOffset: int64(c.Offset()),
+		PullOffset:     int64(c.Next),
+	}
 	if info.Oldest, err = storeTime(messages, q.Name, c.Offset(), -1); err == nil && c.Offset() > q.First {
 		info.Offsets.LastTimestamp, err = storeTime(messages, q.Name, c.Offset()-1, 0)
 	}

@@ -40,8 +40,15 @@ func (h *handler) notify(r *rpc.Request) error {
 	if header.Expression != "" && header.Expression != "*" {
 		return rpc.Refuse(rpc.ErrBadParameter, "a lite consumer cannot filter messages")
 	}
-	return h.admit(&poll{rpc: r, notify: true, header: protocol.PopLiteMessageHeader{ClientID: header.ClientID,
-		ConsumerGroup: header.ConsumerGroup, Topic: header.Topic}})
+	return h.admit(&poll{
+		rpc:    r,
+		notify: true,
+		header: protocol.PopLiteMessageHeader{
+			ClientID:      header.ClientID,
+			ConsumerGroup: header.ConsumerGroup,
+			Topic:         header.Topic,
+		},
+	})
 }
 
 // admit validates a decoded poll and adds it to the index.
@@ -154,8 +161,10 @@ func (h *handler) admitRead(p *poll) (grant *quota.Grant, admitted bool) {
 	r, empty := p.rpc, p.responseHeader(0, "")
 	return h.Quotas.AdmitRead(r, quota.Read{
 		Subjects: quota.Subjects{User: r.Account.UserName(), Topic: p.binding.parent.Name, Group: p.binding.group.Name},
-		Messages: int(p.header.MaxMsgNum), Bytes: lease.ResponseBytesMax, PollTime: lease.PollTime(r.Ext),
-		Resume: func() { h.popAgain(r) },
-		Expire: func(remark string) { r.Respond(protocol.PollingTimeout, remark, empty.AppendFields(nil), nil) },
+		Messages: int(p.header.MaxMsgNum),
+		Bytes:    lease.ResponseBytesMax,
+		PollTime: lease.PollTime(r.Ext),
+		Resume:   func() { h.popAgain(r) },
+		Expire:   func(remark string) { r.Respond(protocol.PollingTimeout, remark, empty.AppendFields(nil), nil) },
 	})
 }

@@ -138,7 +138,12 @@ func (s *subscription) serve(ctx context.Context, r *rpc.Request) error {
 // takeShares refuses subscriptions and offsets that would take from the shares of other tenants.
 func (s *subscription) takeShares(r *rpc.Request, c *litesub.Change, resets []light.Commit) error {
 	st := s.handler.State
-	l := rpc.SharedLimit{Name: "lite subscriptions", Refusal: rpc.ErrLiteSubscriptionQuota, Max: litesub.SubscriptionsMax, Actions: access.Sub}
+	l := rpc.SharedLimit{
+		Name:    "lite subscriptions",
+		Refusal: rpc.ErrLiteSubscriptionQuota,
+		Max:     litesub.SubscriptionsMax,
+		Actions: access.Sub,
+	}
 	st.ReadLiteSubscriptions(func(t *litesub.Table) { l.Used = int64(t.Count()) })
 	l.Owners = func(count func(access.Resource, int64)) {
 		var counts map[string]int
@@ -218,8 +223,11 @@ func checkOffsetOption(o *protocol.LiteOffsetOption) error {
 // plan returns what the entry changes in the table of subscriptions.
 func (s *subscription) plan() *litesub.Change {
 	c := &litesub.Change{
-		Client: s.client(), RemoveAll: s.Action == protocol.LiteCompleteRemove, TakeOver: s.Action == protocol.LitePartialAdd,
-		Exclusive: s.binding.Exclusive, Quota: s.binding.Quota,
+		Client:    s.client(),
+		RemoveAll: s.Action == protocol.LiteCompleteRemove,
+		TakeOver:  s.Action == protocol.LitePartialAdd,
+		Exclusive: s.binding.Exclusive,
+		Quota:     s.binding.Quota,
 	}
 	if s.adds() {
 		c.Add = s.LiteTopics
@@ -235,7 +243,10 @@ func (s *subscription) plan() *litesub.Change {
 func (s *subscription) resets(messages state.MessageReader, c *litesub.Change) (all []light.Commit, err error) {
 	st, names, option := s.handler.State, s.LiteTopics, s.OffsetOption
 	if option == nil {
-		names, option = s.rewound(c), &protocol.LiteOffsetOption{Type: protocol.LiteOffsetPolicy, Value: protocol.LitePolicyMin}
+		names, option = s.rewound(c), &protocol.LiteOffsetOption{
+			Type:  protocol.LiteOffsetPolicy,
+			Value: protocol.LitePolicyMin,
+		}
 	}
 	if option.Type == protocol.LiteOffsetPolicy && option.Value == protocol.LitePolicyLast {
 		return nil, nil
@@ -249,7 +260,13 @@ func (s *subscription) resets(messages state.MessageReader, c *litesub.Change) (
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, light.Commit{Queue: q.Name, Group: s.Group, Mode: light.Reset, Offset: at, Parent: s.binding.parent.ID})
+		all = append(all, light.Commit{
+			Queue:  q.Name,
+			Group:  s.Group,
+			Mode:   light.Reset,
+			Offset: at,
+			Parent: s.binding.parent.ID,
+		})
 	}
 	return all, nil
 }

@@ -37,9 +37,13 @@ type index struct {
 
 func newIndex(term context.Context, d *Deps, serve func(*poll)) *index {
 	return &index{
-		Deps: d, term: term, serve: serve, changes: changeList{bell: wait.NewBell()},
-		syncs:  syncTimes{last: map[litesub.Client]time.Time{}, ending: map[litesub.Client]bool{}},
-		groups: map[string]*group{}, byParent: map[uint32][]*group{},
+		Deps:     d,
+		term:     term,
+		serve:    serve,
+		changes:  changeList{bell: wait.NewBell()},
+		syncs:    syncTimes{last: map[litesub.Client]time.Time{}, ending: map[litesub.Client]bool{}},
+		groups:   map[string]*group{},
+		byParent: map[uint32][]*group{},
 	}
 }
 

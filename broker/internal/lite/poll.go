@@ -252,7 +252,10 @@ func (p *poll) expire() {
 
 func (p *poll) respondEmpty(resp *emptyResponse) {
 	if p.notify {
-		p.rpc.Succeed((&protocol.NotificationResponseHeader{HasMessage: resp.hasMessage, PollingFull: resp.code == protocol.PollingFull}).AppendFields(nil), nil)
+		p.rpc.Succeed((&protocol.NotificationResponseHeader{
+			HasMessage:  resp.hasMessage,
+			PollingFull: resp.code == protocol.PollingFull,
+		}).AppendFields(nil), nil)
 		return
 	}
 	remark := protocol.PullNoMessageInQueue
@@ -263,6 +266,10 @@ func (p *poll) respondEmpty(resp *emptyResponse) {
 }
 
 func (p *poll) responseHeader(fence int64, lost string) *protocol.PopLiteMessageResponseHeader {
-	return &protocol.PopLiteMessageResponseHeader{PopTime: fence, InvisibleTime: p.header.InvisibleTime,
-		ReviveQueue: protocol.OrderedReviveQueue, Unsubscribed: lost}
+	return &protocol.PopLiteMessageResponseHeader{
+		PopTime:       fence,
+		InvisibleTime: p.header.InvisibleTime,
+		ReviveQueue:   protocol.OrderedReviveQueue,
+		Unsubscribed:  lost,
+	}
 }

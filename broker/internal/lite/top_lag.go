@@ -35,7 +35,10 @@ func (t *topK) add(l lagging) {
 // describeLag completes info for all lite topics of a consumer group. It reads only the messages that may be among the
 // k oldest: in a queue of the parent topic, those are the ones with the lowest ordinals.
 func describeLag(info *protocol.LiteGroupInfo, s *state.State, messages state.MessageReader, b *binding, k int) (err error) {
-	longest := topK{k: k, compare: func(a, b lagging) int { return cmp.Or(cmp.Compare(b.lag, a.lag), cmp.Compare(a.queue, b.queue)) }}
+	longest := topK{
+		k:       k,
+		compare: func(a, b lagging) int { return cmp.Or(cmp.Compare(b.lag, a.lag), cmp.Compare(a.queue, b.queue)) },
+	}
 	oldest := map[int32]*topK{}
 	prefix := b.queue("")
 	var first []light.Reference
@@ -46,7 +49,10 @@ func describeLag(info *protocol.LiteGroupInfo, s *state.State, messages state.Me
 		}
 		l := lagging{p.Queue.Name, p.Consumer.Lag(p.Queue), p.Consumer.Offset(), first[0].Ordinal}
 		if oldest[first[0].Queue] == nil {
-			oldest[first[0].Queue] = &topK{k: max(k, 1), compare: func(a, b lagging) int { return cmp.Compare(a.ordinal, b.ordinal) }}
+			oldest[first[0].Queue] = &topK{
+				k:       max(k, 1),
+				compare: func(a, b lagging) int { return cmp.Compare(a.ordinal, b.ordinal) },
+			}
 		}
 		info.Lag += l.lag
 		longest.add(l)
@@ -55,7 +61,11 @@ func describeLag(info *protocol.LiteGroupInfo, s *state.State, messages state.Me
 	describe := func(to []protocol.LiteLag, all []lagging) []protocol.LiteLag {
 		for _, l := range all {
 			stored, miss := storeTime(messages, l.queue, l.offset, -1)
-			to, err = append(to, protocol.LiteLag{LiteTopic: l.queue[len(prefix):], Lag: l.lag, Oldest: stored}), cmp.Or(err, miss)
+			to, err = append(to, protocol.LiteLag{
+				LiteTopic: l.queue[len(prefix):],
+				Lag:       l.lag,
+				Oldest:    stored,
+			}), cmp.Or(err, miss)
 		}
 		return to
 	}

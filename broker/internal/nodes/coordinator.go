@@ -28,7 +28,10 @@ const reportIntervalMax = catalogserver.WatchTime + firstReportsTime
 // layoutKey has a scope that is not the name of any broker group (invariant 1).
 var layoutKey = state.CatalogKey{Kind: "layout", Scope: "/", Name: "layout"}
 
-var errDeposed = &catalogserver.Error{Failure: catalogserver.NotLeader, Remark: "the leader of the catalog group has changed"}
+var errDeposed = &catalogserver.Error{
+	Failure: catalogserver.NotLeader,
+	Remark:  "the leader of the catalog group has changed",
+}
 
 var errUnheard = &layout.NotReadyError{
 	Reason: "the catalog group has a new leader, which has not heard from the nodes yet, or it is a raftmq server, which has no other nodes",
@@ -61,9 +64,16 @@ type timedReport struct {
 
 func newCoordinator(term context.Context, d *Deps) *coordinator {
 	return &coordinator{
-		Deps: d, term: term, began: time.Now(), reported: wait.NewBell(), writing: wait.NewLock(),
-		reports: map[string]timedReport{}, steps: map[string]layout.Step{}, release: make(chan struct{}),
-		newcomers: map[string]newcomer{}, refusals: map[string]refusal{},
+		Deps:      d,
+		term:      term,
+		began:     time.Now(),
+		reported:  wait.NewBell(),
+		writing:   wait.NewLock(),
+		reports:   map[string]timedReport{},
+		steps:     map[string]layout.Step{},
+		release:   make(chan struct{}),
+		newcomers: map[string]newcomer{},
+		refusals:  map[string]refusal{},
 	}
 }
 
@@ -174,7 +184,11 @@ func (c *coordinator) releasePollsLocked() {
 }
 
 func (c *coordinator) observe() *layout.Observed {
-	o := &layout.Observed{Reports: map[string]*layout.Report{}, Retired: map[string]bool{}, Complete: time.Since(c.began) > layout.DownAfter}
+	o := &layout.Observed{
+		Reports:  map[string]*layout.Report{},
+		Retired:  map[string]bool{},
+		Complete: time.Since(c.began) > layout.DownAfter,
+	}
 	o.Node, o.AccessControl, o.Floating = c.Config.Node, c.AccessControl(), c.Config.FloatingAddress.IsValid()
 	o.Heard, o.Reconciles = time.Since(c.began) >= firstReportsTime, c.reconciles()
 	o.Cluster, o.Origin = c.Catalog.ClusterID(), identity.ParseLineage(c.Lineage()).Origin()

@@ -106,8 +106,12 @@ func (h *handler) serveReport(body []byte) ([]byte, error) {
 	answer, err := c.answerIfAdmitted(&r)
 	if asked := r.Command; err == nil && answer.Refused == "" && asked != nil {
 		_, err = c.execute(&layout.Command{
-			AddMember: asked.AddMember, RemoveMember: asked.RemoveMember, RepairMember: asked.RepairMember, DemoteMember: asked.DemoteMember,
-			Rate: asked.Rate, IgnoreSpace: asked.IgnoreSpace,
+			AddMember:    asked.AddMember,
+			RemoveMember: asked.RemoveMember,
+			RepairMember: asked.RepairMember,
+			DemoteMember: asked.DemoteMember,
+			Rate:         asked.Rate,
+			IgnoreSpace:  asked.IgnoreSpace,
 		}, false)
 	}
 	if err != nil {
@@ -143,7 +147,12 @@ func (h *handler) serveCommand(r *rpc.Request) error {
 		case err == nil:
 			if r.Code == layout.CodeChange {
 				with, _ := json.Marshal(command) // plain structs always encode
-				c.Events.RecordChange(events.Change{Request: r.Rule.Name, With: string(with), By: r.Account.UserName(), From: r.Origin()})
+				c.Events.RecordChange(events.Change{
+					Request: r.Rule.Name,
+					With:    string(with),
+					By:      r.Account.UserName(),
+					From:    r.Origin(),
+				})
 			}
 			respond(r, status)
 		case errors.As(err, &notReady):
@@ -216,7 +225,12 @@ func (c *coordinator) executeOnDemand(command *layout.Command, dryRun bool, obse
 func (c *coordinator) onDemand(o *layout.Observed) (legacy.OnDemand, error) {
 	epoch, stored, err := c.stored()
 	return legacy.OnDemand{
-		Epoch: epoch, Stored: stored, Own: o.Reports[c.Config.Node], Observed: o, HadCatalog: c.State.CatalogCopy().Position().Epoch != "",
-		Found: func() (string, error) { return c.Catalog.Found(c.term) }, Store: c.store,
+		Epoch:      epoch,
+		Stored:     stored,
+		Own:        o.Reports[c.Config.Node],
+		Observed:   o,
+		HadCatalog: c.State.CatalogCopy().Position().Epoch != "",
+		Found:      func() (string, error) { return c.Catalog.Found(c.term) },
+		Store:      c.store,
 	}, err
 }

@@ -18,7 +18,10 @@ func bindConnected(consumers clients.Consumers, group, topic string) *instances.
 	var bind instances.Bind
 	for _, in := range consumers.Instances(group) {
 		if !in.Broadcasts && in.Subscribes(topic) {
-			bind.Instances = append(bind.Instances, instances.Binding{ClientID: in.ClientID, Host: in.Conn.RemoteAddr().Addr().String()})
+			bind.Instances = append(bind.Instances, instances.Binding{
+				ClientID: in.ClientID,
+				Host:     in.Conn.RemoteAddr().Addr().String(),
+			})
 		}
 	}
 	return &bind

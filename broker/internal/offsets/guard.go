@@ -52,7 +52,13 @@ const (
 
 // NewResetGuard returns a guard. groupTime is in ms.
 func NewResetGuard(brokerName string, s *state.State, consumers clients.Consumers, groupTime func() int64) *ResetGuard {
-	return &ResetGuard{brokerName: brokerName, state: s, consumers: consumers, groupTime: groupTime, queues: map[state.GroupQueue]*guardedQueue{}}
+	return &ResetGuard{
+		brokerName: brokerName,
+		state:      s,
+		consumers:  consumers,
+		groupTime:  groupTime,
+		queues:     map[state.GroupQueue]*guardedQueue{},
+	}
 }
 
 // StatusOf returns the status of the client that sent r. clientID is "" if its connection has sent no heartbeat.
@@ -109,7 +115,11 @@ func (g *ResetGuard) with(q state.GroupQueue, do func(*guardedQueue)) {
 	}
 	one, reset := g.queues[q], [2]int64{resetCount(generation), latest.ID}
 	if one == nil || one.reset != reset {
-		one = &guardedQueue{reset: reset, low: min(committed, g.targetOf(q, &latest)), redirected: map[clients.Origin]redirects{}}
+		one = &guardedQueue{
+			reset:      reset,
+			low:        min(committed, g.targetOf(q, &latest)),
+			redirected: map[clients.Origin]redirects{},
+		}
 		g.queues[q] = one
 	}
 	one.high, one.used = max(one.high, committed), now

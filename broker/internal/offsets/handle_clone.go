@@ -37,7 +37,13 @@ type cloneHandler struct {
 }
 
 func newCloneHandler(d *Deps) *cloneHandler {
-	return &cloneHandler{state: d.State, consumers: d.Consumers, committer: d.Committer, gate: d.Gate, light: newLightOffsets(d)}
+	return &cloneHandler{
+		state:     d.State,
+		consumers: d.Consumers,
+		committer: d.Committer,
+		gate:      d.Gate,
+		light:     newLightOffsets(d),
+	}
 }
 
 func (h *cloneHandler) Rules() []rpc.Rule {

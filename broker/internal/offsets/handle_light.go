@@ -158,7 +158,13 @@ func (h *lightOffsets) set(ctx context.Context, r *rpc.Request, payer rpc.Payer,
 		isUnrecorded := p.Started && !started
 		if at != c.Next || len(c.Leases) > 0 || isUnrecorded {
 			err = cmp.Or(err, r.TakeOffsetShare(h.State, p.Queue.Name, group))
-			commits = append(commits, light.Commit{Queue: p.Queue.Name, Group: group, Mode: light.Reset, Offset: at, Parent: p.Queue.Parent})
+			commits = append(commits, light.Commit{
+				Queue:  p.Queue.Name,
+				Group:  group,
+				Mode:   light.Reset,
+				Offset: at,
+				Parent: p.Queue.Parent,
+			})
 		}
 		row := state.GroupQueue{Group: group, Topic: p.Queue.Name}
 		if skips := h.State.Instances(row).Skips; skips.Count > 0 && at <= max(skips.First, h.State.LightRange(row.Topic).Min) {

@@ -97,7 +97,12 @@ func (cm *Committer) askStatus(sender boundInstance) {
 		return
 	}
 	h := protocol.ConsumerRunningInfoHeader{ConsumerGroup: sender.group, ClientID: sender.clientID}
-	req := &remoting.Command{Code: protocol.CodeGetConsumerRunningInfo, Language: protocol.Java, Version: protocol.Version, Ext: h.AppendFields(nil)}
+	req := &remoting.Command{
+		Code:     protocol.CodeGetConsumerRunningInfo,
+		Language: protocol.Java,
+		Version:  protocol.Version,
+		Ext:      h.AppendFields(nil),
+	}
 	to.Conn.Go(req, clients.RelayTimeout, func(resp *remoting.Command, err error) {
 		status := &protocol.ConsumerRunningInfo{}
 		cannotTell := err == nil && resp.Code == protocol.RequestCodeNotSupported

@@ -191,7 +191,12 @@ func (t *sweeps) addMissed(to *commands) {
 		}
 		began, ok := catalogserver.Beginning(t.State.CatalogCopy(), topic, group)
 		if start := topicattr.Start(began.Start); ok && start != topicattr.StartClient && t.addInitial(to, group, topic, start) == nil {
-			to.add(state.AppendNoteSubscription(nil, subscription.Record{Group: group, Topic: topic, Start: began.Start, Since: began.Since}))
+			to.add(state.AppendNoteSubscription(nil, subscription.Record{
+				Group: group,
+				Topic: topic,
+				Start: began.Start,
+				Since: began.Since,
+			}))
 		}
 	}
 }

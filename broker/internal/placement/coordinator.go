@@ -162,12 +162,15 @@ func pause(ctx context.Context, d time.Duration) {
 func (t *term) connect(server *catalogserver.Server) (_ placement.Cluster, err error) {
 	if t.client == nil {
 		var self *client.Client
-		self, err = client.New(client.Options{CurrentNameServers: t.Settings.NameServers, Dial: func(ctx context.Context, addr string) (net.Conn, error) {
-			if slices.Contains(self.NameServers(), addr) {
-				return t.dialNameServer(ctx, addr)
-			}
-			return t.dialBroker(ctx, server, self, addr)
-		}})
+		self, err = client.New(client.Options{
+			CurrentNameServers: t.Settings.NameServers,
+			Dial: func(ctx context.Context, addr string) (net.Conn, error) {
+				if slices.Contains(self.NameServers(), addr) {
+					return t.dialNameServer(ctx, addr)
+				}
+				return t.dialBroker(ctx, server, self, addr)
+			},
+		})
 		t.client = self
 	}
 	return placement.Cluster{Client: t.client, Name: t.Config.Cluster}, err
@@ -227,12 +230,15 @@ var stepCodes = []int32{
 
 // serveStream serves the requests of the catalog's leader. Like those of a member, they need no user.
 func (c *coordinator) serveStream(ctx context.Context, conn net.Conn) {
-	server := remoting.NewServer(remoting.ServerOptions{Logger: c.Logger, Handler: remoting.HandlerFunc(func(r *remoting.Request) {
-		if slices.Contains(stepCodes, r.Code) {
-			c.ServePeer(r)
-		} else {
-			r.ReplyCode(protocol.RequestCodeNotSupported, protocol.RemarkNotSupported(r.Code))
-		}
-	})})
+	server := remoting.NewServer(remoting.ServerOptions{
+		Logger: c.Logger,
+		Handler: remoting.HandlerFunc(func(r *remoting.Request) {
+			if slices.Contains(stepCodes, r.Code) {
+				c.ServePeer(r)
+			} else {
+				r.ReplyCode(protocol.RequestCodeNotSupported, protocol.RemarkNotSupported(r.Code))
+			}
+		}),
+	})
 	_ = server.ServeConn(ctx, conn) // the catalog's leader takes another stream if it needs one
 }

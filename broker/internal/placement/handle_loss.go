@@ -18,8 +18,18 @@ func newLossHandler(d *Deps) *lossHandler { return &lossHandler{*d} }
 
 func (h *lossHandler) Rules() []rpc.Rule {
 	rule := func(code int32, name string, needs rpc.Permissions, handle func(*rpc.Request) error) rpc.Rule {
-		return rpc.Rule{Code: code, Name: name, Class: protocol.Admin, Needs: needs, Follower: rpc.FollowerForwards, ConfirmLeader: true,
-			ReadsDisk: true, SearchesArchive: true, Handle: handle, AuditsItself: true} // it changes nothing
+		return rpc.Rule{
+			Code:            code,
+			Name:            name,
+			Class:           protocol.Admin,
+			Needs:           needs,
+			Follower:        rpc.FollowerForwards,
+			ConfirmLeader:   true,
+			ReadsDisk:       true,
+			SearchesArchive: true,
+			Handle:          handle,
+			AuditsItself:    true,
+		} // it changes nothing
 	}
 	return []rpc.Rule{
 		rule(loss.CodeOfTopic, "TOPIC_LOSS", rpc.OnTopic(access.Create|access.Update), h.ofTopic),

@@ -99,7 +99,11 @@ func (h *handler) status(r *rpc.Request) error {
 	if err := h.decode(r, &req); err != nil {
 		return err
 	}
-	status := placement.Status{State: h.Settings.Retirement(), CatalogGroup: h.Catalog.Group(), Retired: h.Settings.RetiredGroups()}
+	status := placement.Status{
+		State:        h.Settings.Retirement(),
+		CatalogGroup: h.Catalog.Group(),
+		Retired:      h.Settings.RetiredGroups(),
+	}
 	status.ReadOnly = h.Settings.Permission()&protocol.PermWrite == 0
 	status.Operations = h.takesPart()
 	if status.CatalogGroup == h.Config.Name {
@@ -201,8 +205,10 @@ func (h *handler) fixLayout(r *rpc.Request) error {
 	}
 	version := t.Described().Version
 	return h.Catalog.FixLayout(r, placement.Change{
-		Expected: version, Version: max(version+1, time.Now().UnixMilli()),
-		Groups: map[string]placement.Queues{h.Config.Name: {Write: t.WriteQueues}}, Layout: topicattr.Layout{h.Config.Name: t.WriteQueues}.String(),
+		Expected: version,
+		Version:  max(version+1, time.Now().UnixMilli()),
+		Groups:   map[string]placement.Queues{h.Config.Name: {Write: t.WriteQueues}},
+		Layout:   topicattr.Layout{h.Config.Name: t.WriteQueues}.String(),
 	}, *t)
 }
 

@@ -33,7 +33,10 @@ func (h *handler) holdings(r *rpc.Request) error {
 			}
 		} else if t.WriteQueues > 0 && !h.isManaged(t.Name) {
 			result.Topics = append(result.Topics, placement.HeldTopic{
-				Name: t.Name, Queues: h.queues(t), ReadOnly: t.Perm&protocol.PermWrite == 0, Ordered: h.whyOrdered(t, subscribers[t.Name]),
+				Name:     t.Name,
+				Queues:   h.queues(t),
+				ReadOnly: t.Perm&protocol.PermWrite == 0,
+				Ordered:  h.whyOrdered(t, subscribers[t.Name]),
 			})
 		}
 	}

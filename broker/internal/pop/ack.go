@@ -82,13 +82,17 @@ func (a *ackHandler) resolve(r *rpc.Request, req lease.Request) (lease.Target, e
 		return lease.Target{}, err
 	}
 	q, entries := target.queue, target.laneEntries
-	return lease.Target{Queue: lease.InTopic(q.GroupQueue, q.key.Topic), Receipt: receipt, Applied: func(settled bool) {
-		if settled {
-			a.polls.onSettled(q.GroupQueue, entries)
-		} else {
-			a.polls.wakeQueue(q.GroupQueue)
-		}
-	}}, nil
+	return lease.Target{
+		Queue:   lease.InTopic(q.GroupQueue, q.key.Topic),
+		Receipt: receipt,
+		Applied: func(settled bool) {
+			if settled {
+				a.polls.onSettled(q.GroupQueue, entries)
+			} else {
+				a.polls.wakeQueue(q.GroupQueue)
+			}
+		},
+	}, nil
 }
 
 // Settled implements lease.Scanner.

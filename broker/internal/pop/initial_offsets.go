@@ -62,7 +62,12 @@ func (h *handler) offsetCommands(req *request, queues []*queue) (commands []byte
 		}
 	}
 	if count > 0 && !h.State.Subscribed(req.reader, req.topic.Name) { // queues that are added later start at their first message
-		whole := state.OffsetCommit{Group: req.reader, Topic: req.topic.Name, Queue: state.WholeTopic, Offset: state.Undecided}
+		whole := state.OffsetCommit{
+			Group:  req.reader,
+			Topic:  req.topic.Name,
+			Queue:  state.WholeTopic,
+			Offset: state.Undecided,
+		}
 		marks := []state.OffsetCommit{whole}
 		whole.Group = req.group.Name
 		if req.broadcasts() { // an instance keeps only the topics of its consumer group
@@ -77,7 +82,13 @@ func (h *handler) offsetCommands(req *request, queues []*queue) (commands []byte
 func (h *handler) offsetCommand(req *request, q *queue) (command []byte, err error) {
 	current, generation, ok := h.State.ConsumerOffset(q.Group, q.Topic, q.Queue)
 	bounds := h.State.Range(q.key)
-	commit := state.OffsetCommit{Group: q.Group, Topic: q.Topic, Queue: q.Queue, Offset: bounds.Min, Generation: generation}
+	commit := state.OffsetCommit{
+		Group:      q.Group,
+		Topic:      q.Topic,
+		Queue:      q.Queue,
+		Offset:     bounds.Min,
+		Generation: generation,
+	}
 	switch {
 	case state.ResetUntold(generation): // this pop delivers the offset reset to the consumer group
 		return state.AppendResetTold(nil, commit), nil

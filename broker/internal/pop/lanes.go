@@ -55,8 +55,17 @@ func (sc *scanner) lanesOf(q *queue) *laneIndex {
 		l.next, l.consumerOffset = max(l.next, floor), floor
 		return l
 	}
-	l = &laneIndex{next: floor, consumerOffset: floor, generation: generation, returned: returned, byLane: map[uint32][]offset.Queue{},
-		isReady: map[uint32]bool{}, attempts: map[uint32][]uint32{}, assigned: map[offset.Queue]uint32{}, lastRecheck: time.Now()}
+	l = &laneIndex{
+		next:           floor,
+		consumerOffset: floor,
+		generation:     generation,
+		returned:       returned,
+		byLane:         map[uint32][]offset.Queue{},
+		isReady:        map[uint32]bool{},
+		attempts:       map[uint32][]uint32{},
+		assigned:       map[offset.Queue]uint32{},
+		lastRecheck:    time.Now(),
+	}
 	for _, lease := range sc.state.EndedLeases(nil, q.GroupQueue, math.MaxInt64, math.MaxInt, nil) {
 		if lease.Lane == 0 && !q.isRetry() {
 			l.unassigned = append(l.unassigned, lease.Message)

@@ -24,10 +24,21 @@ func (h *handler) notify(r *rpc.Request) error {
 	if _, fromProxy := r.Ext.Get(topicattr.PriorityFloorField); fromProxy { // it precedes the proxy's first pop, and must not choose another start
 		initMode = protocol.InitFromLast
 	}
-	return h.serve(&request{rpc: r, notify: true, header: protocol.PopMessageHeader{
-		ConsumerGroup: header.ConsumerGroup, Topic: header.Topic, QueueID: header.QueueID, MaxMsgNums: 1, Order: header.Order, AttemptID: header.AttemptID,
-		ExpressionType: header.ExpressionType, Expression: header.Expression, InitMode: initMode,
-	}})
+	return h.serve(&request{
+		rpc:    r,
+		notify: true,
+		header: protocol.PopMessageHeader{
+			ConsumerGroup:  header.ConsumerGroup,
+			Topic:          header.Topic,
+			QueueID:        header.QueueID,
+			MaxMsgNums:     1,
+			Order:          header.Order,
+			AttemptID:      header.AttemptID,
+			ExpressionType: header.ExpressionType,
+			Expression:     header.Expression,
+			InitMode:       initMode,
+		},
+	})
 }
 
 // nothingMatches reports whether q certainly has no message for a notification with this filter. A notification must
@@ -67,8 +78,16 @@ func (h *handler) peek(r *rpc.Request) error {
 	if err := in.Decode(r.Ext); err != nil {
 		return err
 	}
-	req := &request{rpc: r, header: protocol.PopMessageHeader{ConsumerGroup: in.ConsumerGroup, Topic: in.Topic,
-		QueueID: in.QueueID, MaxMsgNums: in.MaxMsgNums, InvisibleTime: 1}}
+	req := &request{
+		rpc: r,
+		header: protocol.PopMessageHeader{
+			ConsumerGroup: in.ConsumerGroup,
+			Topic:         in.Topic,
+			QueueID:       in.QueueID,
+			MaxMsgNums:    in.MaxMsgNums,
+			InvisibleTime: 1,
+		},
+	}
 	if err := h.validate(req); err != nil {
 		return topics.RefuseMissingGroup(err)
 	}

@@ -94,8 +94,14 @@ func (qt *queueTable) getOrCreate(group string, t *state.Topic, queueID int32, m
 	defer qt.mu.Unlock()
 	q := qt.queues[name]
 	if q == nil || q.key.Topic != t.ID {
-		q = &queue{lookAheadLock: wait.NewLock(), GroupQueue: name, key: consumequeue.Key{Topic: t.ID, Queue: queueID},
-			receiptMark: mark, reservedOffsets: map[offset.Queue]bool{}, origins: map[offset.Queue]string{}}
+		q = &queue{
+			lookAheadLock:   wait.NewLock(),
+			GroupQueue:      name,
+			key:             consumequeue.Key{Topic: t.ID, Queue: queueID},
+			receiptMark:     mark,
+			reservedOffsets: map[offset.Queue]bool{},
+			origins:         map[offset.Queue]string{},
+		}
 		qt.queues[name] = q
 	}
 	return q

@@ -15,9 +15,11 @@ func (lp *longPolls) deferForQuota(req *request) (grant *quota.Grant, deferred b
 	r := req.rpc
 	grant, admitted := lp.quotas.AdmitRead(r, quota.Read{
 		Subjects: quota.Subjects{User: r.Account.UserName(), Topic: req.topic.Name, Group: req.group.Name},
-		Messages: req.messagesMax(), Bytes: lease.ResponseBytesMax, PollTime: lease.PollTime(r.Ext),
-		Resume: func() { lp.serveAgain(req) },
-		Expire: func(remark string) { req.respondEmpty(protocol.PollingTimeout, remark) },
+		Messages: req.messagesMax(),
+		Bytes:    lease.ResponseBytesMax,
+		PollTime: lease.PollTime(r.Ext),
+		Resume:   func() { lp.serveAgain(req) },
+		Expire:   func(remark string) { req.respondEmpty(protocol.PollingTimeout, remark) },
 	})
 	return grant, !admitted
 }

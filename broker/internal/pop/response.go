@@ -174,8 +174,13 @@ func (part *batchPart) addOrderCounts(header *protocol.PopMessageResponseHeader)
 // cannot build the receipts of such messages themselves, so each gets its receipt as a property.
 func (h *handler) restoreTopic(b *batch, part *batchPart, stored []byte, header *protocol.PopMessageResponseHeader) (all []byte) {
 	receipt := protocol.Receipt{
-		StartOffset: int64(part.Messages[0].Message), PopTime: header.PopTime, InvisibleTime: header.InvisibleTime, ReviveQueue: header.ReviveQueue,
-		Mark: part.queue.receiptMark, BrokerName: h.Config.Name, QueueID: part.Queue,
+		StartOffset:   int64(part.Messages[0].Message),
+		PopTime:       header.PopTime,
+		InvisibleTime: header.InvisibleTime,
+		ReviveQueue:   header.ReviveQueue,
+		Mark:          part.queue.receiptMark,
+		BrokerName:    h.Config.Name,
+		QueueID:       part.Queue,
 	}
 	eachStored(stored, func(_ int, one []byte) {
 		m, _, err := message.DecodeStored(one)

@@ -114,8 +114,14 @@ func (sc *scanner) routesOf(b *batch, q *queue, floor offset.Queue) *routeIndex 
 		return nil
 	}
 	x = &routeIndex{
-		filters: filters, skipsNothing: b.routing.skipsNothing, generation: b.generation, returned: returned,
-		floor: floor, first: floor, next: floor, unread: map[uint32]bool{},
+		filters:      filters,
+		skipsNothing: b.routing.skipsNothing,
+		generation:   b.generation,
+		returned:     returned,
+		floor:        floor,
+		first:        floor,
+		next:         floor,
+		unread:       map[uint32]bool{},
 	}
 	for _, f := range filters {
 		parsed, _ := selector.Parse(f.Type, f.Expression) // only valid filters are put in force

@@ -121,8 +121,15 @@ func (h *handler) tryPop(req *request) (handled bool, err error) {
 		req.waitQueue.undoRotation()
 		return true, nil
 	}
-	b := &batch{request: req, messages: h.State.NonBlocking(), now: h.GroupClock.Now(), retryLane: nameHash(req.topic.Name),
-		grant: grant, remaining: grant.Messages(req.messagesMax()), started: time.Now()}
+	b := &batch{
+		request:   req,
+		messages:  h.State.NonBlocking(),
+		now:       h.GroupClock.Now(),
+		retryLane: nameHash(req.topic.Name),
+		grant:     grant,
+		remaining: grant.Messages(req.messagesMax()),
+		started:   time.Now(),
+	}
 	err = h.scanQueues(b, queues)
 	grant.Settle(b.messageCount(), len(b.body))
 	found := len(b.body) > 0
@@ -385,7 +392,12 @@ func (b *batch) firstOffsetIn(q *queue) (first offset.Queue, ok bool) {
 
 // newPart starts a part for q. batch.add adds it to the batch unless it stays empty.
 func (sc *scanner) newPart(b *batch, q *queue) *batchPart {
-	return &batchPart{queue: q, ordered: b.ordered, Take: state.Take{GroupQueue: q.GroupQueue, Generation: b.generation, Attempt: b.attempt}, from: len(b.body)}
+	return &batchPart{
+		queue:   q,
+		ordered: b.ordered,
+		Take:    state.Take{GroupQueue: q.GroupQueue, Generation: b.generation, Attempt: b.attempt},
+		from:    len(b.body),
+	}
 }
 
 func (b *batch) add(part *batchPart) {

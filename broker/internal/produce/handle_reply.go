@@ -46,7 +46,14 @@ type replier struct {
 const RequesterGrace = 10 * time.Second
 
 func newReplier(d *Deps) *replier {
-	h := &replier{sender: newSender(d), producers: d.Producers, gate: d.Gate, groupClock: d.GroupClock, auth: d.Auth, relayOptions: d.Relay}
+	h := &replier{
+		sender:       newSender(d),
+		producers:    d.Producers,
+		gate:         d.Gate,
+		groupClock:   d.GroupClock,
+		auth:         d.Auth,
+		relayOptions: d.Relay,
+	}
 	h.quotas = newSendQuotas(h.sender, d.Quotas, h.serve)
 	return h
 }
@@ -126,13 +133,27 @@ func newReplyPush(d *draft) *remoting.Command {
 	h := &d.header
 	now := time.Now().UnixMilli()
 	push := protocol.PushReplyHeader{
-		ProducerGroup: h.ProducerGroup, Topic: h.Topic, DefaultTopic: h.DefaultTopic, DefaultTopicQueueNums: h.DefaultTopicQueueNums, QueueID: h.QueueID,
-		SysFlag: h.SysFlag, BornTimestamp: h.BornTimestamp, Flag: h.Flag, ReconsumeTimes: h.ReconsumeTimes, UnitMode: h.UnitMode,
-		Properties: message.SetProperty(h.Properties, message.PropertyPushReplyTime, strconv.FormatInt(now, 10)),
-		BornHost:   d.Msg.BornHost.String(), StoreHost: d.Msg.StoreHost.String(), StoreTimestamp: now,
+		ProducerGroup:         h.ProducerGroup,
+		Topic:                 h.Topic,
+		DefaultTopic:          h.DefaultTopic,
+		DefaultTopicQueueNums: h.DefaultTopicQueueNums,
+		QueueID:               h.QueueID,
+		SysFlag:               h.SysFlag,
+		BornTimestamp:         h.BornTimestamp,
+		Flag:                  h.Flag,
+		ReconsumeTimes:        h.ReconsumeTimes,
+		UnitMode:              h.UnitMode,
+		Properties:            message.SetProperty(h.Properties, message.PropertyPushReplyTime, strconv.FormatInt(now, 10)),
+		BornHost:              d.Msg.BornHost.String(),
+		StoreHost:             d.Msg.StoreHost.String(),
+		StoreTimestamp:        now,
 	}
 	return &remoting.Command{
-		Code: protocol.CodePushReplyMessageToClient, Language: protocol.Java, Version: protocol.Version, Ext: push.AppendFields(nil), Body: d.r.Body,
+		Code:     protocol.CodePushReplyMessageToClient,
+		Language: protocol.Java,
+		Version:  protocol.Version,
+		Ext:      push.AppendFields(nil),
+		Body:     d.r.Body,
 	}
 }
 
@@ -140,7 +161,13 @@ func newReplyPush(d *draft) *remoting.Command {
 // be stored.
 func (h *replier) store(d *draft) {
 	done := &storedReply{r: d.r, host: d.Msg.StoreHost}
-	done.header = protocol.SendMessageResponseHeader{MsgID: "0", QueueID: d.header.QueueID, TransactionID: d.props.UniqueKey, Region: defaultRegion, TraceOn: true}
+	done.header = protocol.SendMessageResponseHeader{
+		MsgID:         "0",
+		QueueID:       d.header.QueueID,
+		TransactionID: d.props.UniqueKey,
+		Region:        defaultRegion,
+		TraceOn:       true,
+	}
 	if err := h.sender.writer.Put(d.records, done); err != nil {
 		done.answer()
 	}

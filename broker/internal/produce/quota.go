@@ -40,8 +40,11 @@ func (q *sendQuotas) charge(d *draft) (done bool, err error) {
 		topic = d.Topic
 	}
 	send := quota.Send{
-		Topic: d.header.Topic, Queue: consumequeue.Key{Topic: topic.ID, Queue: d.header.QueueID},
-		Messages: d.Count(), Bytes: len(d.r.Body) + len(d.header.Properties), Resume: q.resume,
+		Topic:    d.header.Topic,
+		Queue:    consumequeue.Key{Topic: topic.ID, Queue: d.header.QueueID},
+		Messages: d.Count(),
+		Bytes:    len(d.r.Body) + len(d.header.Properties),
+		Resume:   q.resume,
 	}
 	return !q.limiter.AdmitSend(d.r, send), nil
 }

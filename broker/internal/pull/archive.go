@@ -51,7 +51,11 @@ func awaitArchive(p *puller, r *rpc.Request, q *pull) {
 			case <-ctx.Done():
 			}
 			if ctx.Err() != nil || p.longPolls.closed.Load() || r.Conn.Closed() {
-				p.answer(r, q, pullResult{status: pullStatus{remark: err.Error(), code: protocol.PullNotFound, corrects: true}, next: q.from, held: q.held(p.State)})
+				p.answer(r, q, pullResult{
+					status: pullStatus{remark: err.Error(), code: protocol.PullNotFound, corrects: true},
+					next:   q.from,
+					held:   q.held(p.State),
+				})
 				return
 			}
 		}

@@ -51,8 +51,13 @@ func newAssigners(max int) *assigners {
 // record notes the filter of a pull, and returns the filters of all live instances if they differ, or else nil.
 func (a *assigners) record(r *rpc.Request, q *pull, now time.Time) []clients.Variant {
 	own := &assigner{
-		subscription: &clients.Subscription{Filter: q.filter, Canonical: selector.Canonical(q.header.ExpressionType, q.header.Subscription)},
-		name:         cmp.Or(q.instance.ClientID, r.Client.String()), conn: r.Conn, pulled: now,
+		subscription: &clients.Subscription{
+			Filter:    q.filter,
+			Canonical: selector.Canonical(q.header.ExpressionType, q.header.Subscription),
+		},
+		name:   cmp.Or(q.instance.ClientID, r.Client.String()),
+		conn:   r.Conn,
+		pulled: now,
 	}
 	key := groupTopic{q.group.Name, cmp.Or(q.lightName, q.topic.Name)}
 	a.mu.Lock()

@@ -95,8 +95,12 @@ func (q *pull) readLight(p *puller, r *rpc.Request) (res pullResult) {
 	}
 	began := time.Now()
 	batch, err := p.State.NonBlocking().ReadLight(state.LightRead{
-		Queue: q.lightName, Count: q.grant.Messages(q.max), BytesMax: q.grant.Bytes(BytesMax), WantsTag: q.filter.MayMatch, Wants: q.filter.StoredFilter(),
-		Reserve: r.ReserveReply,
+		Queue:    q.lightName,
+		Count:    q.grant.Messages(q.max),
+		BytesMax: q.grant.Bytes(BytesMax),
+		WantsTag: q.filter.MayMatch,
+		Wants:    q.filter.StoredFilter(),
+		Reserve:  r.ReserveReply,
 	}, res.next)
 	p.metrics.RecordScan(time.Since(began))
 	if !q.light.IsParentOf(&batch) { // the client pulls again, and its permission is checked for the new parent

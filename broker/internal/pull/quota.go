@@ -16,9 +16,12 @@ func (p *puller) deferForQuota(r *rpc.Request, q *pull) bool {
 	}
 	read := quota.Read{
 		Subjects: quota.Subjects{User: r.Account.UserName(), Topic: q.topic.Name, Group: q.group.Name},
-		Messages: q.max, Bytes: BytesMax, Pull: true, Idle: !p.hasMessages(q),
-		Resume: func() { p.resumeAfterQuota(r, q) },
-		Expire: func(remark string) { p.answer(r, q, overQuotaResult(q, q.held(p.State), remark)) },
+		Messages: q.max,
+		Bytes:    BytesMax,
+		Pull:     true,
+		Idle:     !p.hasMessages(q),
+		Resume:   func() { p.resumeAfterQuota(r, q) },
+		Expire:   func(remark string) { p.answer(r, q, overQuotaResult(q, q.held(p.State), remark)) },
 	}
 	if q.header.SysFlag&protocol.PullSuspend != 0 {
 		read.PollTime = q.suspendTime()
@@ -47,5 +50,9 @@ func (p *puller) resumeAfterQuota(r *rpc.Request, q *pull) {
 // overQuotaResult tells the client to pull again. PULL_NOT_FOUND would make tools believe that they have read the whole
 // queue.
 func overQuotaResult(q *pull, held offset.Range, remark string) pullResult {
-	return pullResult{status: pullStatus{remark: remark, code: protocol.PullRetryImmediately, corrects: true}, next: q.from, held: held}
+	return pullResult{
+		status: pullStatus{remark: remark, code: protocol.PullRetryImmediately, corrects: true},
+		next:   q.from,
+		held:   held,
+	}
 }

@@ -93,7 +93,11 @@ func (c *contest) eachCandidate(s *state.State, q *pull, end offset.Queue, visit
 // eachLightMessage visits the messages of a light queue from q.from up to end.
 func eachLightMessage(s *state.State, q *pull, end offset.Queue, visit func(offset.Queue, []byte)) error {
 	for at := q.from; at < end; {
-		batch, err := s.NonBlocking().ReadLight(state.LightRead{Queue: q.lightName, Count: int(end - at), BytesMax: BytesMax}, at)
+		batch, err := s.NonBlocking().ReadLight(state.LightRead{
+			Queue:    q.lightName,
+			Count:    int(end - at),
+			BytesMax: BytesMax,
+		}, at)
 		if batch.Next <= at {
 			return err
 		}

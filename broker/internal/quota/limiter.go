@@ -104,8 +104,12 @@ func (s *meterSet) charge(now time.Time, messages, bytes int) {
 // New returns a Limiter without quotas. Call Reload to load them.
 func New(o Options) *Limiter {
 	return &Limiter{
-		records: o.Records, leaderTerm: o.LeaderTerm, bounds: newSendBounds(o.Limits), readsMax: o.ReadsMax,
-		lanes: map[laneKey]*lane{}, counts: map[meterKey]*counts{},
+		records:    o.Records,
+		leaderTerm: o.LeaderTerm,
+		bounds:     newSendBounds(o.Limits),
+		readsMax:   o.ReadsMax,
+		lanes:      map[laneKey]*lane{},
+		counts:     map[meterKey]*counts{},
 	}
 }
 

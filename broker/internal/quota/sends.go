@@ -94,8 +94,15 @@ func (l *Limiter) admitSendLocked(r *rpc.Request, s Send) (admitted bool, err er
 	if slowest == nil {
 		slowest = ahead.sends[0].meter
 	}
-	w := &waitingSend{r: r, resume: s.Resume, due: lastTick(now.Add(delay)), term: l.leaderTerm(), meter: slowest,
-		client: r.Client, bytes: max(int64(s.Bytes), l.bounds.sendMin)}
+	w := &waitingSend{
+		r:      r,
+		resume: s.Resume,
+		due:    lastTick(now.Add(delay)),
+		term:   l.leaderTerm(),
+		meter:  slowest,
+		client: r.Client,
+		bytes:  max(int64(s.Bytes), l.bounds.sendMin),
+	}
 	patience := max(min(SendWaitMax, r.Deadline.Sub(now)), 0)
 	inTime := delay <= patience
 	if l.closed || !l.waiting.reserve(w, l.bounds, inTime) {

@@ -39,8 +39,14 @@ type assignments struct {
 }
 
 func newAssignments(d *Deps) *assignments {
-	return &assignments{Replicated: d.Replicated, consumers: d.Consumers, brokerName: d.Config.Name,
-		nameServers: d.Settings.NameServers, callNameServer: d.NameServers.Go, catalog: d.Catalog}
+	return &assignments{
+		Replicated:     d.Replicated,
+		consumers:      d.Consumers,
+		brokerName:     d.Config.Name,
+		nameServers:    d.Settings.NameServers,
+		callNameServer: d.NameServers.Go,
+		catalog:        d.Catalog,
+	}
 }
 
 func (a *assignments) Rules() []rpc.Rule {
@@ -143,7 +149,12 @@ func (a *assignments) fetchRoute(r *rpc.Request, topic string, servers []string,
 		return
 	}
 	header := protocol.RouteHeader{Topic: topic, AcceptStandardJSONOnly: true}
-	req := &remoting.Command{Code: protocol.CodeGetRouteInfoByTopic, Language: protocol.Java, Version: protocol.Version, Ext: header.AppendFields(nil)}
+	req := &remoting.Command{
+		Code:     protocol.CodeGetRouteInfoByTopic,
+		Language: protocol.Java,
+		Version:  protocol.Version,
+		Ext:      header.AppendFields(nil),
+	}
 	a.callNameServer(servers[0], req, routeTimeout, func(resp *remoting.Command, err error) {
 		defer r.Recover()
 		var route protocol.TopicRouteData

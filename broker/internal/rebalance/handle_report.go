@@ -26,8 +26,14 @@ func (h *heartbeats) report(r *rpc.Request) error {
 			return nil
 		}
 		r.HeartbeatResponse = &protocol.HeartbeatResponseHeader{}
-		ch := clients.Client{ClientID: data.ClientID, Account: r.Account, Transport: clients.ReportedTransport(r.Ext),
-			Language: r.Language, Version: r.Version, LastHeartbeat: time.Now()}
+		ch := clients.Client{
+			ClientID:      data.ClientID,
+			Account:       r.Account,
+			Transport:     clients.ReportedTransport(r.Ext),
+			Language:      r.Language,
+			Version:       r.Version,
+			LastHeartbeat: time.Now(),
+		}
 		_, ch.IsFull = r.Ext.Get(protocol.FieldFull)
 		h.clients.ApplyReport(r.Conn, peerConnID, r.Client, ch, data)
 	}

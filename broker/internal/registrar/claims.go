@@ -64,8 +64,12 @@ func (c *Claims) Lost() error {
 func (c *Claims) Own() identity.Claim {
 	secret := c.Secrets.Own()
 	return identity.Claim{
-		Cluster: c.Cluster(), Group: c.uuid(), Lineage: identity.ParseLineage(c.History.Lineage()),
-		Ticket: identity.NewTicket(c.clusterName, secret), RequiresLogin: c.RequiresLogin(), Fenced: c.Fenced(),
+		Cluster:       c.Cluster(),
+		Group:         c.uuid(),
+		Lineage:       identity.ParseLineage(c.History.Lineage()),
+		Ticket:        identity.NewTicket(c.clusterName, secret),
+		RequiresLogin: c.RequiresLogin(),
+		Fenced:        c.Fenced(),
 	}.Signed(c.name, secret)
 }
 

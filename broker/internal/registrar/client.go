@@ -20,7 +20,12 @@ import (
 
 func (c *Client) identityHeader(id int64) *protocol.BrokerIdentityHeader {
 	o := c.options
-	return &protocol.BrokerIdentityHeader{BrokerName: o.Name, BrokerAddr: o.Advertise, ClusterName: o.Cluster, BrokerID: id}
+	return &protocol.BrokerIdentityHeader{
+		BrokerName:  o.Name,
+		BrokerAddr:  o.Advertise,
+		ClusterName: o.Cluster,
+		BrokerID:    id,
+	}
 }
 
 func (c *Client) unregister(ctx context.Context, addr string, id int64) error {
@@ -45,7 +50,13 @@ func (c *Client) invoke(ctx context.Context, addr string, code int32, ext protoc
 	ext = c.withMemberFields(code, ext)
 	for attempt := 1; ; attempt++ {
 		signed := c.signer.sign(code, slices.Clone(ext), body)
-		resp, err := c.transport.Invoke(ctx, addr, &remoting.Command{Code: code, Language: protocol.Java, Version: protocol.Version, Ext: signed, Body: body})
+		resp, err := c.transport.Invoke(ctx, addr, &remoting.Command{
+			Code:     code,
+			Language: protocol.Java,
+			Version:  protocol.Version,
+			Ext:      signed,
+			Body:     body,
+		})
 		if err != nil || !c.signer.refused(resp) || attempt == signAttempts {
 			return resp, err
 		}
@@ -78,8 +89,13 @@ func NewClient(o *settings.Config, dial func(ctx context.Context, addr string) (
 		dial = resolve.DialWithin(registerTimeout)
 	}
 	c.dial = dial
-	c.transport = remoting.NewClient(remoting.ClientOptions{Dial: c.servers.Dialer(dial), Handler: remoting.HandlerFunc(c.serve),
-		Language: protocol.Java, Version: protocol.Version, Logger: logger})
+	c.transport = remoting.NewClient(remoting.ClientOptions{
+		Dial:     c.servers.Dialer(dial),
+		Handler:  remoting.HandlerFunc(c.serve),
+		Language: protocol.Java,
+		Version:  protocol.Version,
+		Logger:   logger,
+	})
 	return c
 }
 

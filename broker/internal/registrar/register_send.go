@@ -130,8 +130,14 @@ func (g *Registrar) send(ctx context.Context, ns *nameServer, id int64, term uin
 		body = table.Encode()
 	}
 	header := protocol.RegisterBrokerHeader{
-		BrokerName: o.Name, BrokerAddr: o.Advertise, ClusterName: o.Cluster, HAServerAddr: o.Advertise, BrokerID: id,
-		HeartbeatTimeoutMillis: g.expiry().Milliseconds(), BodyCRC32: protocol.BodyCRC(body), Compressed: compressed,
+		BrokerName:             o.Name,
+		BrokerAddr:             o.Advertise,
+		ClusterName:            o.Cluster,
+		HAServerAddr:           o.Advertise,
+		BrokerID:               id,
+		HeartbeatTimeoutMillis: g.expiry().Milliseconds(),
+		BodyCRC32:              protocol.BodyCRC(body),
+		Compressed:             compressed,
 	}
 	group := g.status()
 	ext := header.AppendFields(nil).Set(protocol.RegisterGroupField, group.UUID).Set(protocol.RegisterTopicsField, scope).
@@ -203,7 +209,11 @@ func (g *Registrar) heartbeat(ctx context.Context, ns *nameServer, id int64, _ u
 	}
 	o := g.options
 	header := protocol.BrokerHeartbeatHeader{
-		ClusterName: o.Cluster, BrokerAddr: o.Advertise, BrokerName: o.Name, BrokerID: id, HeartbeatTimeoutMillis: g.expiry().Milliseconds(),
+		ClusterName:            o.Cluster,
+		BrokerAddr:             o.Advertise,
+		BrokerName:             o.Name,
+		BrokerID:               id,
+		HeartbeatTimeoutMillis: g.expiry().Milliseconds(),
 	}
 	resp, err := g.client.call(ctx, ns.addr, protocol.CodeBrokerHeartbeat, header.AppendFields(nil).Set(identity.ClaimField, ns.claim.Encode()), nil)
 	if err == nil {

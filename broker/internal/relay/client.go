@@ -64,12 +64,22 @@ func (c *Client) Groups() (names []string) {
 // Request returns a copy of r for another broker group, with its client's address and user, and one more field.
 func Request(r *rpc.Request, more protocol.Field) remoting.Command {
 	ext := append(r.AppendForwardedFields(nil), more)
-	return remoting.Command{Code: r.Code, Language: r.Language, Version: r.Version, Ext: ext, Body: r.Body, Serialize: remoting.RocketMQ}
+	return remoting.Command{
+		Code:      r.Code,
+		Language:  r.Language,
+		Version:   r.Version,
+		Ext:       ext,
+		Body:      r.Body,
+		Serialize: remoting.RocketMQ,
+	}
 }
 
 // Send sends a [Request] to a broker group, and calls done once, at the latest after timeout. done must not block.
 func (c *Client) Send(group string, req remoting.Command, timeout time.Duration, done func(*remoting.Command, error)) {
-	req.Ext = append(slices.Clip(req.Ext), protocol.Field{Key: rpc.TimeLeftKey, Value: strconv.FormatInt(timeout.Milliseconds(), 10)})
+	req.Ext = append(slices.Clip(req.Ext), protocol.Field{
+		Key:   rpc.TimeLeftKey,
+		Value: strconv.FormatInt(timeout.Milliseconds(), 10),
+	})
 	sent := time.Now()
 	c.streams.Go(group, &req, timeout, func(resp *remoting.Command, err error) {
 		if c.isDead(group, sent, err) {

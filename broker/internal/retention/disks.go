@@ -27,8 +27,13 @@ func disksOf(g diskspace.Group) (all []disk) {
 	g = g.Expecting(voterSilence)
 	needed, others := g.Split(diskspace.Outlook)
 	for i, v := range append(needed, others...) {
-		all = append(all, disk{needed: i < len(needed), free: diskspace.Outlook(v.Report) + v.Reserve, reserve: v.Reserve,
-			promised: v.Promised, otherLogs: v.OtherLogs})
+		all = append(all, disk{
+			needed:    i < len(needed),
+			free:      diskspace.Outlook(v.Report) + v.Reserve,
+			reserve:   v.Reserve,
+			promised:  v.Promised,
+			otherLogs: v.OtherLogs,
+		})
 	}
 	return all
 }

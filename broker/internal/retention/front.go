@@ -108,7 +108,12 @@ func (t *Cleaner) measureFront(l Limits, v *LogView, disks diskspace.Group, full
 		t.countAllowance(l, v, space, room, fixed)
 	}
 	copies := max(fixed, t.count.bytes)
-	t.needs = diskspace.Needs{Copies: copies, Consumers: max(2*fixed-copies, 0), Compaction: t.allowance.total(), Redundancy: l.keepUnread}
+	t.needs = diskspace.Needs{
+		Copies:     copies,
+		Consumers:  max(2*fixed-copies, 0),
+		Compaction: t.allowance.total(),
+		Redundancy: l.keepUnread,
+	}
 	t.node.SetAside(t.needs)
 	if isTight {
 		t.front.PendingBytes = copies
@@ -122,8 +127,15 @@ func (t *Cleaner) measureFront(l Limits, v *LogView, disks diskspace.Group, full
 		recheck = min(recheck, l.interval(v)-v.since%l.interval(v))
 	}
 	t.headroom.Update(ingest.DiskCheck{
-		Front: t.front, Low: diskFull || (known && room < copies), FullRemark: fullRemark, FreeKnown: known, HasPending: hasPending,
-		SpareBytes: spare, RecheckBytes: recheck, IntervalBytes: l.interval(v), PromisedBytes: tightest.Promised + t.needs.Consumers + t.allowance.carrying,
+		Front:         t.front,
+		Low:           diskFull || (known && room < copies),
+		FullRemark:    fullRemark,
+		FreeKnown:     known,
+		HasPending:    hasPending,
+		SpareBytes:    spare,
+		RecheckBytes:  recheck,
+		IntervalBytes: l.interval(v),
+		PromisedBytes: tightest.Promised + t.needs.Consumers + t.allowance.carrying,
 	})
 	// Removal begins one front and one pass of each log ahead of the refusal. That is for the sends that arrive while the
 	// messages are copied or read again.

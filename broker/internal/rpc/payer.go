@@ -71,7 +71,14 @@ type Payer struct {
 
 // ChargedTo returns the Payer for the proposals that serve r. Only the goroutine that owns r may use it.
 func (d *Replicated) ChargedTo(r *Request) Payer {
-	return Payer{proposer: d.Proposer, meter: d.Meter, user: r.Account.UserName(), purpose: purposeOf(r.Code), urgency: Awaited, request: r}
+	return Payer{
+		proposer: d.Proposer,
+		meter:    d.Meter,
+		user:     r.Account.UserName(),
+		purpose:  purposeOf(r.Code),
+		urgency:  Awaited,
+		request:  r,
+	}
 }
 
 // ForCommit returns p for an offset commit. Pulled messages pay only for one that advances.

@@ -64,7 +64,11 @@ func (r *Request) ParkPoll(waiting, limit int64) bool {
 // LightLimit describes a limit of the light queues, whose owners are the parent topics. part selects what it counts.
 func LightLimit(s *state.State, name string, limit int64, actions access.Action, part func(light.Usage) int64) SharedLimit {
 	return SharedLimit{
-		Name: name, Refusal: ErrLightLimit, Max: limit, Used: part(s.Light().Usage()), Actions: actions,
+		Name:    name,
+		Refusal: ErrLightLimit,
+		Max:     limit,
+		Used:    part(s.Light().Usage()),
+		Actions: actions,
 		Owners: func(count func(access.Resource, int64)) {
 			for id, u := range s.Light().UsageByParent() {
 				if t := s.TopicByID(id); t != nil {

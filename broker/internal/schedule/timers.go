@@ -53,8 +53,14 @@ type Timers struct {
 // NewTimers returns the leader task that releases scheduled messages.
 func NewTimers(d *Deps) *Timers {
 	return &Timers{
-		Pending: d.Scheduled, host: d.Host, wall: d.Now, groupTime: d.GroupClock.Now, timeline: d.Timeline, isAlone: d.Self.IsAlone,
-		wake: wait.NewBell(), copying: wait.NewLock(),
+		Pending:   d.Scheduled,
+		host:      d.Host,
+		wall:      d.Now,
+		groupTime: d.GroupClock.Now,
+		timeline:  d.Timeline,
+		isAlone:   d.Self.IsAlone,
+		wake:      wait.NewBell(),
+		copying:   wait.NewLock(),
 	}
 }
 

@@ -54,7 +54,13 @@ func (sr *Searcher) Step(ctx context.Context, t *state.Topic, q msgsearch.Query,
 	case <-ctx.Done():
 		return msgsearch.Page{}, rpc.Refuse(rpc.ErrUnavailable, "too many searches are running")
 	}
-	s := &step{state: sr.state, messages: sr.state.Blocking(ctx), visible: visible, text: msgsearch.NewText(q.Text), roomBytes: pageBytesMax}
+	s := &step{
+		state:     sr.state,
+		messages:  sr.state.Blocking(ctx),
+		visible:   visible,
+		text:      msgsearch.NewText(q.Text),
+		roomBytes: pageBytesMax,
+	}
 	err := s.parse(q)
 	if err == nil {
 		err = s.begin(t, q)

@@ -50,8 +50,11 @@ func (h *handler) view(r *rpc.Request) error {
 	case strings.HasSuffix(header.StatsName, "_LATENCY"):
 		amount = func(c count) int64 { return c.messages / 1000 } // the counter holds microseconds; tools expect milliseconds
 	}
-	return r.SucceedWith(protocol.BrokerStats{Minute: found.item(lastMinute, now, amount), Hour: found.item(lastHour, now, amount),
-		Day: found.item(lastDay, now, amount)})
+	return r.SucceedWith(protocol.BrokerStats{
+		Minute: found.item(lastMinute, now, amount),
+		Hour:   found.item(lastHour, now, amount),
+		Day:    found.item(lastDay, now, amount),
+	})
 }
 
 // statistic is the current value of a counter with its history.

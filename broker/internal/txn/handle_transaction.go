@@ -54,9 +54,22 @@ type transactions struct {
 
 func newTransactions(d *Deps) *transactions {
 	return &transactions{
-		Pending: d.HalfMessages, topics: d.Topics, host: d.Host, wallClock: d.Now, groupTime: d.GroupClock.Now, router: d.Router,
-		producers: d.Producers, isAlone: d.Self.IsAlone, auth: d.Auth, brokerName: d.Config.Name, timing: d.Timing, unanswered: newUnansweredChecks(),
-		window: newCheckWindow(d.Limits), attempts: newCheckAttempts(d.Timing), ending: &sync.Map{}, givenUpBefore: &atomic.Int64{},
+		Pending:       d.HalfMessages,
+		topics:        d.Topics,
+		host:          d.Host,
+		wallClock:     d.Now,
+		groupTime:     d.GroupClock.Now,
+		router:        d.Router,
+		producers:     d.Producers,
+		isAlone:       d.Self.IsAlone,
+		auth:          d.Auth,
+		brokerName:    d.Config.Name,
+		timing:        d.Timing,
+		unanswered:    newUnansweredChecks(),
+		window:        newCheckWindow(d.Limits),
+		attempts:      newCheckAttempts(d.Timing),
+		ending:        &sync.Map{},
+		givenUpBefore: &atomic.Int64{},
 	}
 }
 

@@ -143,8 +143,11 @@ func decodePage(first offset.Queue, value []byte) *page {
 			return nil
 		}
 		s = Survivor{
-			Ordinal: s.Ordinal + offset.Queue(deltas[0]), Position: s.Position + offset.Physical(deltas[1]), TagsCode: s.TagsCode + deltas[2],
-			Size: s.Size + uint32(deltas[3]), KeyHash: binary.BigEndian.Uint32(value),
+			Ordinal:  s.Ordinal + offset.Queue(deltas[0]),
+			Position: s.Position + offset.Physical(deltas[1]),
+			TagsCode: s.TagsCode + deltas[2],
+			Size:     s.Size + uint32(deltas[3]),
+			KeyHash:  binary.BigEndian.Uint32(value),
 		}
 		p.survivors, value = append(p.survivors, s), value[4:]
 	}

@@ -163,7 +163,13 @@ func (t *Table) take(e Entry, take *Take) (code int32, detail any) {
 	}
 	leased := make([]Lease, 0, len(take.Messages))
 	for _, at := range take.Messages {
-		l := Lease{Offset: at, Fence: take.Fence, Attempt: take.Attempt, Deliveries: 1, End: e.GroupTime + take.Lease.Milliseconds()}
+		l := Lease{
+			Offset:     at,
+			Fence:      take.Fence,
+			Attempt:    take.Attempt,
+			Deliveries: 1,
+			End:        e.GroupTime + take.Lease.Milliseconds(),
+		}
 		if at >= take.From && at < take.To {
 			if take.Ordered && room == 0 {
 				return codeStale, nil

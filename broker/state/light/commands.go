@@ -69,7 +69,13 @@ func AppendCommits(dst []byte, all ...Commit) []byte {
 func decodeCommits(b []byte) (all []Commit, ok bool) {
 	r := reader{src: b}
 	for len(r.src) > 0 {
-		all = append(all, Commit{Queue: string(r.name()), Group: string(r.name()), Mode: CommitMode(r.upTo(uint64(Forget))), Offset: r.offset(), Parent: r.uint32()})
+		all = append(all, Commit{
+			Queue:  string(r.name()),
+			Group:  string(r.name()),
+			Mode:   CommitMode(r.upTo(uint64(Forget))),
+			Offset: r.offset(),
+			Parent: r.uint32(),
+		})
 	}
 	return all, r.done()
 }
@@ -109,8 +115,15 @@ func AppendTake(dst []byte, t *Take) []byte {
 
 func decodeTake(b []byte) (t Take, ok bool) {
 	r := reader{src: b}
-	t = Take{Queue: string(r.name()), Group: string(r.name()), Ordered: r.flag(), Attempt: r.upTo(math.MaxUint64),
-		Fence: r.number(), Lease: r.lease(), From: r.offset()}
+	t = Take{
+		Queue:   string(r.name()),
+		Group:   string(r.name()),
+		Ordered: r.flag(),
+		Attempt: r.upTo(math.MaxUint64),
+		Fence:   r.number(),
+		Lease:   r.lease(),
+		From:    r.offset(),
+	}
 	t.To = t.From + r.offset()
 	t.Messages, t.Dropped = r.offsets(), r.offsets()
 	return t, r.done() && t.Fence > 0
@@ -196,7 +209,14 @@ func AppendRenewal(dst []byte, n *Renewal) []byte {
 
 func decodeRenewal(b []byte) (n Renewal, ok bool) {
 	r := reader{src: b}
-	n = Renewal{Queue: string(r.name()), Group: string(r.name()), Fence: r.number(), Lease: r.lease(), Suspend: r.flag(), Messages: r.deliveries()}
+	n = Renewal{
+		Queue:    string(r.name()),
+		Group:    string(r.name()),
+		Fence:    r.number(),
+		Lease:    r.lease(),
+		Suspend:  r.flag(),
+		Messages: r.deliveries(),
+	}
 	return n, r.done()
 }
 

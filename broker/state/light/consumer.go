@@ -113,7 +113,12 @@ func decodeConsumer(group string, b []byte, h *header) (c Consumer, ok bool) {
 	next, last := r.offset(), offset.Queue(-1)
 	for len(r.src) > 0 {
 		number := next - r.offset()
-		l := Lease{Offset: h.origin + number, Fence: r.number(), Attempt: r.upTo(math.MaxUint64), Deliveries: int32(r.upTo(math.MaxInt32))}
+		l := Lease{
+			Offset:     h.origin + number,
+			Fence:      r.number(),
+			Attempt:    r.upTo(math.MaxUint64),
+			Deliveries: int32(r.upTo(math.MaxInt32)),
+		}
 		l.Suspended, l.End = r.flag(), r.number()
 		r.require(number > last && number < next)
 		last = number

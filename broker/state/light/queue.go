@@ -46,7 +46,14 @@ func (h *header) runStart(number offset.Queue) offset.Queue {
 func (h *header) end() offset.Queue { return h.origin + h.next }
 
 func (h *header) describe(name string) Queue {
-	return Queue{Name: name, Parent: h.parent, First: h.origin + h.first, Next: h.end(), LastWrite: h.lastWrite, LastUse: h.lastUse}
+	return Queue{
+		Name:      name,
+		Parent:    h.parent,
+		First:     h.origin + h.first,
+		Next:      h.end(),
+		LastWrite: h.lastWrite,
+		LastUse:   h.lastUse,
+	}
 }
 
 func (h *header) append(dst []byte) []byte {

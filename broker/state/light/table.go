@@ -86,7 +86,12 @@ type Table struct {
 
 // NewTable returns an empty table. topicExists must not block.
 func NewTable(topicExists func(id uint32) bool) *Table {
-	return &Table{topicExists: topicExists, limits: limits{QueuesMax, QueueBytesMax, ConsumerBytesMax}, names: newNames(), perParent: map[uint32]Usage{}}
+	return &Table{
+		topicExists: topicExists,
+		limits:      limits{QueuesMax, QueueBytesMax, ConsumerBytesMax},
+		names:       newNames(),
+		perParent:   map[uint32]Usage{},
+	}
 }
 
 // Restore takes a copy of one record, in the order of their keys, and reports whether it decodes. [Table.Restored]

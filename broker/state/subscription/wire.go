@@ -45,10 +45,23 @@ func Append(dst []byte, r Record) []byte {
 func Decode(group, topic string, b []byte) (_ Record, ok bool) {
 	d := decoder{src: b}
 	status, flags := d.atMost(int(Deleted)), d.atMost(flagsEnd-1)
-	r := Record{Group: group, Topic: topic, Status: Status(status), Broadcast: flags&flagBroadcast != 0, Polls: flags&flagPolls != 0,
-		Since: d.number(), LastUsed: d.number(), Start: d.text()}
+	r := Record{
+		Group:     group,
+		Topic:     topic,
+		Status:    Status(status),
+		Broadcast: flags&flagBroadcast != 0,
+		Polls:     flags&flagPolls != 0,
+		Since:     d.number(),
+		LastUsed:  d.number(),
+		Start:     d.text(),
+	}
 	for len(d.src) > 0 && len(r.Filters) < 2*FiltersMax {
-		r.Filters = append(r.Filters, Use{Filter: Filter{Type: d.text(), Expression: d.text()}, Ended: d.number(), From: d.offsets(), To: d.offsets()})
+		r.Filters = append(r.Filters, Use{
+			Filter: Filter{Type: d.text(), Expression: d.text()},
+			Ended:  d.number(),
+			From:   d.offsets(),
+			To:     d.offsets(),
+		})
 	}
 	return r, !d.bad && len(d.src) == 0 && len(r.Current()) <= FiltersMax
 }

@@ -79,7 +79,9 @@ func newCheck(env command.Environment) *cobra.Command {
 	var output command.Output
 	var since time.Duration
 	cmd := &cobra.Command{
-		Use: "check", Short: "Show recent requests that were refused, or would be refused", Args: command.Usage(cobra.NoArgs),
+		Use:   "check",
+		Short: "Show recent requests that were refused, or would be refused",
+		Args:  command.Usage(cobra.NoArgs),
 		Long: `Show the requests that any member of the cluster refused in the last 15 minutes. While authentication and
 authorization are off, show the requests that would have been refused. Members record them as soon as the
 first user exists. While tls.plain_clients is set, also show the clients that connect without TLS.
@@ -119,7 +121,10 @@ func newSwitch(env command.Environment, on bool) *cobra.Command {
 	var a command.Admin
 	var yes bool
 	cmd := &cobra.Command{
-		Use: "off", Short: "Turn authentication and authorization off", Example: "  raftmq acl off", Args: command.Usage(cobra.NoArgs),
+		Use:     "off",
+		Short:   "Turn authentication and authorization off",
+		Example: "  raftmq acl off",
+		Args:    command.Usage(cobra.NoArgs),
 		Long: `Turn authentication and authorization off in all broker groups. Users and rules are kept. Requires a super
 user.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -140,7 +145,12 @@ user.`,
 			if err != nil {
 				return err
 			}
-			c, err := client.New(client.Options{Dial: dial, AccessKey: login.AccessKey, SecretKey: login.SecretKey, Action: rand.Text()})
+			c, err := client.New(client.Options{
+				Dial:      dial,
+				AccessKey: login.AccessKey,
+				SecretKey: login.SecretKey,
+				Action:    rand.Text(),
+			})
 			if err != nil {
 				return err
 			}

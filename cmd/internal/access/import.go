@@ -17,7 +17,9 @@ func newImport(env command.Environment) *cobra.Command {
 	var f flags
 	var dry bool
 	cmd := &cobra.Command{
-		Use: "import FILE...", Short: "Import users and rules from RocketMQ 4's plain_acl.yml", Args: command.Usage(cobra.MinimumNArgs(1)),
+		Use:   "import FILE...",
+		Short: "Import users and rules from RocketMQ 4's plain_acl.yml",
+		Args:  command.Usage(cobra.MinimumNArgs(1)),
 		Long: `Create a user for each account of RocketMQ 4, with the password and the permissions that RocketMQ 4.9.8 reads from the files. The command lists every
 difference, such as addresses that needed no password and requests that RocketMQ did not check.
 Run it again after changing a file: it replaces the rules for topics and consumer groups of the file's accounts, and leaves other users unchanged.`,

@@ -22,7 +22,9 @@ func newUserRecover(env command.Environment) *cobra.Command {
 	settings := command.Settings{Env: env, AnyNode: true}
 	var p password
 	cmd := &cobra.Command{
-		Use: "recover USER", Short: "Set a super user's lost password with the Raft secret", Args: command.Usage(cobra.ExactArgs(1)),
+		Use:   "recover USER",
+		Short: "Set a super user's lost password with the Raft secret",
+		Args:  command.Usage(cobra.ExactArgs(1)),
 		Long: `Set the password of a super user without a login, and enable the user. Run this on a node: it needs the cluster
 file, the Raft secret of the first broker group, and that group's Raft ports. The audit log records the change.`,
 		Example: "  raftmq user recover admin --password-file admin.password -c cluster.hcl",
@@ -67,7 +69,11 @@ func setPassword(ctx context.Context, c *config.Loaded, user, password string) e
 		dial = tlsport.ClientFiles(&c.Config).Dialer()
 	}
 	catalog := broker.NewCatalogClient(func() broker.CatalogOptions {
-		return broker.CatalogOptions{Group: first.Name, Secret: secret, Addresses: slices.Concat(c.RaftAddresses(first.Name), c.Join)}
+		return broker.CatalogOptions{
+			Group:     first.Name,
+			Secret:    secret,
+			Addresses: slices.Concat(c.RaftAddresses(first.Name), c.Join),
+		}
 	}, dial)
 	defer catalog.Close()
 	host, _ := os.Hostname() // the audit log does without it

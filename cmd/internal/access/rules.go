@@ -40,8 +40,10 @@ func newList(env command.Environment) *cobra.Command {
 	var f flags
 	var output command.Output
 	cmd := &cobra.Command{
-		Use: "list [USER]", Short: "List access control rules", Example: "  raftmq acl list\n  raftmq acl list shop -o json",
-		Args: command.Usage(cobra.MaximumNArgs(1)),
+		Use:     "list [USER]",
+		Short:   "List access control rules",
+		Example: "  raftmq acl list\n  raftmq acl list shop -o json",
+		Args:    command.Usage(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := output.Check(); err != nil {
 				return err
@@ -107,8 +109,14 @@ func rulesOf(list protocol.ACLList, user string) (all []rule) {
 		}
 		for _, p := range info.Policies {
 			for _, e := range p.Entries {
-				all = append(all, rule{User: name, Decision: strings.ToLower(e.Decision), Actions: e.Actions, Resource: e.Resource,
-					From: e.SourceIPs, Default: p.PolicyType == "Default"})
+				all = append(all, rule{
+					User:     name,
+					Decision: strings.ToLower(e.Decision),
+					Actions:  e.Actions,
+					Resource: e.Resource,
+					From:     e.SourceIPs,
+					Default:  p.PolicyType == "Default",
+				})
 			}
 		}
 	}
@@ -119,7 +127,8 @@ func newPut(env command.Environment, decision string) *cobra.Command {
 	var f flags
 	var from []string
 	cmd := &cobra.Command{
-		Use: decision + " USER ACTIONS RESOURCE...", Args: command.Usage(cobra.MinimumNArgs(3)),
+		Use:  decision + " USER ACTIONS RESOURCE...",
+		Args: command.Usage(cobra.MinimumNArgs(3)),
 		Short: map[string]string{"allow": "Add a rule that allows actions on resources",
 			"deny": "Add a rule that denies actions, as an exception to a broader rule"}[decision],
 		Long: `Create one rule for each RESOURCE. A resource is Topic:orders (one topic), Topic:orders* (a prefix), Topic:*
@@ -165,7 +174,11 @@ func putRules(cmd *cobra.Command, user, decision string, actions, resources, fro
 			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", unmatched)
 		}
 	}
-	return admin.PutRules(admin.UserSubject+user, protocol.PolicyEntryInfo{Actions: may.Names(), Decision: decision, SourceIPs: from}, resources...), err
+	return admin.PutRules(admin.UserSubject+user, protocol.PolicyEntryInfo{
+		Actions:   may.Names(),
+		Decision:  decision,
+		SourceIPs: from,
+	}, resources...), err
 }
 
 // normalize gives resources the spelling of brokers.
@@ -244,8 +257,10 @@ func newDelete(env command.Environment) *cobra.Command {
 	var f flags
 	var all bool
 	cmd := &cobra.Command{
-		Use: "delete USER RESOURCE...", Short: "Delete a user's rules", Example: "  raftmq acl delete shop Topic:orders\n  raftmq acl delete shop --all",
-		Args: command.Usage(cobra.MinimumNArgs(1)),
+		Use:     "delete USER RESOURCE...",
+		Short:   "Delete a user's rules",
+		Example: "  raftmq acl delete shop Topic:orders\n  raftmq acl delete shop --all",
+		Args:    command.Usage(cobra.MinimumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			resources := args[1:]
 			if (len(resources) == 0) != all {

@@ -36,7 +36,10 @@ func newUserList(env command.Environment) *cobra.Command {
 	var f flags
 	var output command.Output
 	cmd := &cobra.Command{
-		Use: "list", Short: "List users", Example: "  raftmq user list\n  raftmq user list -o json", Args: command.Usage(cobra.NoArgs),
+		Use:     "list",
+		Short:   "List users",
+		Example: "  raftmq user list\n  raftmq user list -o json",
+		Args:    command.Usage(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := output.Check(); err != nil {
 				return err
@@ -90,7 +93,9 @@ func newUserCreate(env command.Environment) *cobra.Command {
 	var p password
 	var super bool
 	cmd := &cobra.Command{
-		Use: "create USER", Short: "Create a user", Args: command.Usage(cobra.ExactArgs(1)),
+		Use:   "create USER",
+		Short: "Create a user",
+		Args:  command.Usage(cobra.ExactArgs(1)),
 		Long: `Create a user. A normal user has no permissions until a rule grants them; a super user (--super) has all
 permissions. The password is prompted for, or read from standard input.
 
@@ -142,7 +147,9 @@ func newUserUpdate(env command.Environment) *cobra.Command {
 	var p password
 	var ask, super, disable bool
 	cmd := &cobra.Command{
-		Use: "update USER", Short: "Change a user's password, type or status", Args: command.Usage(cobra.ExactArgs(1)),
+		Use:   "update USER",
+		Short: "Change a user's password, type or status",
+		Args:  command.Usage(cobra.ExactArgs(1)),
 		Long: `Change only the settings given by flags. After a password change, connected clients need the new password from
 their next request on.`,
 		Example: "  raftmq user update shop --password\n  raftmq user update shop --disable\n  raftmq user update shop --disable=false",
@@ -174,7 +181,10 @@ their next request on.`,
 func newUserDelete(env command.Environment) *cobra.Command {
 	var f flags
 	cmd := &cobra.Command{
-		Use: "delete USER", Short: "Delete a user and its rules", Example: "  raftmq user delete shop", Args: command.Usage(cobra.ExactArgs(1)),
+		Use:     "delete USER",
+		Short:   "Delete a user and its rules",
+		Example: "  raftmq user delete shop",
+		Args:    command.Usage(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return f.with(cmd, func(ctx context.Context, l *leaders) error {
 				return l.remove(ctx, cmd, args[0])

@@ -43,8 +43,12 @@ func (v *visitor) read(name string, b *raftlog.BackupReader) (*content, error) {
 		return nil, err
 	}
 	return &content{
-		File: name, BackupManifest: b.Manifest, LogBytes: int64(b.Manifest.EndPosition - b.Manifest.FirstPosition),
-		FirstAppended: v.first, Topics: v.Topics(), ConsumerGroups: v.Groups(),
+		File:           name,
+		BackupManifest: b.Manifest,
+		LogBytes:       int64(b.Manifest.EndPosition - b.Manifest.FirstPosition),
+		FirstAppended:  v.first,
+		Topics:         v.Topics(),
+		ConsumerGroups: v.Groups(),
 	}, nil
 }
 

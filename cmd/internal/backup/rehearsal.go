@@ -62,11 +62,14 @@ func (o *restoreCommand) registeredAt(ctx context.Context, address string) (regi
 	}
 	var refused atomic.Bool
 	self := machine.Of(ctx) // the client dials with a context of its own
-	c, err := client.New(client.Options{NameServers: []string{address}, Dial: func(ctx context.Context, address string) (net.Conn, error) {
-		conn, err := dial(machine.With(ctx, self), address)
-		refused.Store(errno.Is(err, syscall.ECONNREFUSED))
-		return conn, err
-	}})
+	c, err := client.New(client.Options{
+		NameServers: []string{address},
+		Dial: func(ctx context.Context, address string) (net.Conn, error) {
+			conn, err := dial(machine.With(ctx, self), address)
+			refused.Store(errno.Is(err, syscall.ECONNREFUSED))
+			return conn, err
+		},
+	})
 	if err != nil {
 		return nil, false, err
 	}

@@ -227,8 +227,13 @@ func (o *restoreCommand) prepare(cmd *cobra.Command, c *config.Config, store obj
 		return err
 	}
 	r.prepared, err = restore.Prepare(cmd.Context(), restore.Options{
-		Store: store, Archive: r.archive, Member: r.member, ReadOnly: o.bucket.readOnly, KeepOffsets: o.keepOffsets, SkipDamaged: o.bucket.SkipDamaged,
-		At: o.bucket.At,
+		Store:       store,
+		Archive:     r.archive,
+		Member:      r.member,
+		ReadOnly:    o.bucket.readOnly,
+		KeepOffsets: o.keepOffsets,
+		SkipDamaged: o.bucket.SkipDamaged,
+		At:          o.bucket.At,
 	})
 	if err != nil || o.bucket.readOnly {
 		return err

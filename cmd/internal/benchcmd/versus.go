@@ -87,8 +87,12 @@ func (f *versusFlags) run(cmd *cobra.Command, names []string) (err error) {
 	if err := f.parse(); err != nil {
 		return err
 	}
-	v := &bench.Versus{Command: append([]string{"raftmq"}, f.env.Args[1:]...), Started: started, Settings: f.settings,
-		Environment: bench.DescribeHost("", invocation.Version())}
+	v := &bench.Versus{
+		Command:     append([]string{"raftmq"}, f.env.Args[1:]...),
+		Started:     started,
+		Settings:    f.settings,
+		Environment: bench.DescribeHost("", invocation.Version()),
+	}
 	for i, name := range names {
 		v.Sides[i] = &bench.Side{Letter: sideLetters[i], Name: name}
 		if v.Sides[i].Target, err = f.reach(cmd, i, name); err != nil {

@@ -22,7 +22,11 @@ explains what to do when an alert fires.`, writeRules))
 
 func printing(name, short, long string, write func(io.Writer) error) *cobra.Command {
 	return &cobra.Command{
-		Use: name, Short: short, Long: long, Example: "  raftmq generate " + name, Args: command.Usage(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error { return write(cmd.OutOrStdout()) },
+		Use:     name,
+		Short:   short,
+		Long:    long,
+		Example: "  raftmq generate " + name,
+		Args:    command.Usage(cobra.NoArgs),
+		RunE:    func(cmd *cobra.Command, _ []string) error { return write(cmd.OutOrStdout()) },
 	}
 }

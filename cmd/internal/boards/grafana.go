@@ -97,14 +97,30 @@ var prometheus = &datasource{"prometheus", "${datasource}"}
 
 // choice is the variable for a label. All also matches the series that lack the label.
 func choice(label, title, selector string) variable {
-	return variable{Name: label, Label: title, Type: "query", Query: "label_values(raftmq_serving" + selector + ", " + label + ")",
-		Datasource: prometheus, Refresh: 2, IncludeAll: true, AllValue: ".*", Multi: true, Current: &selected{"All", "$__all"}}
+	return variable{
+		Name:       label,
+		Label:      title,
+		Type:       "query",
+		Query:      "label_values(raftmq_serving" + selector + ", " + label + ")",
+		Datasource: prometheus,
+		Refresh:    2,
+		IncludeAll: true,
+		AllValue:   ".*",
+		Multi:      true,
+		Current:    &selected{"All", "$__all"},
+	}
 }
 
 func writeDashboard(out io.Writer) error {
 	d := dashboard{
-		UID: "raftmq", Title: "raftmq", Description: "Made by raftmq generate grafana.", Tags: []string{"raftmq", "rocketmq"}, SchemaVersion: 39, Refresh: "30s",
-		Time: timeRange{"now-1h", "now"}, Annotations: annotationSet{[]struct{}{}},
+		UID:           "raftmq",
+		Title:         "raftmq",
+		Description:   "Made by raftmq generate grafana.",
+		Tags:          []string{"raftmq", "rocketmq"},
+		SchemaVersion: 39,
+		Refresh:       "30s",
+		Time:          timeRange{"now-1h", "now"},
+		Annotations:   annotationSet{[]struct{}{}},
 		Templating: templating{[]variable{
 			{Name: "datasource", Label: "Prometheus", Type: "datasource", Query: "prometheus"},
 			choice("namespace", "Namespace", ""),
@@ -115,7 +131,13 @@ func writeDashboard(out io.Writer) error {
 	}
 	y := 0
 	for _, r := range dashboardRows {
-		d.add(shownPanel{Type: "row", Title: r.title, GridPos: place{0, y, dashboardWidth, 1}, Collapsed: new(bool), Panels: &[]struct{}{}})
+		d.add(shownPanel{
+			Type:      "row",
+			Title:     r.title,
+			GridPos:   place{0, y, dashboardWidth, 1},
+			Collapsed: new(bool),
+			Panels:    &[]struct{}{},
+		})
 		y = d.addRow(r.panels, y+1)
 	}
 	e := json.NewEncoder(out)
@@ -153,8 +175,13 @@ func (p panel) shown(at place) shownPanel {
 		q = &made
 	}
 	s := shownPanel{
-		Type: "timeseries", Title: p.title, Description: m.Help, GridPos: at, Datasource: prometheus, FieldConfig: &fieldConfig{},
-		Targets: []target{{RefID: "A", Expr: q.expr, LegendFormat: q.legend}},
+		Type:        "timeseries",
+		Title:       p.title,
+		Description: m.Help,
+		GridPos:     at,
+		Datasource:  prometheus,
+		FieldConfig: &fieldConfig{},
+		Targets:     []target{{RefID: "A", Expr: q.expr, LegendFormat: q.legend}},
 	}
 	if p.number {
 		s.Type = "stat"

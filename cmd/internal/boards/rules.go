@@ -236,7 +236,10 @@ func writeRules(out io.Writer) error {
 	group := ruleGroup{Name: "raftmq"}
 	for _, a := range alerts {
 		group.Rules = append(group.Rules, rule{
-			Alert: a.name, Expr: a.expr, For: a.after, Labels: map[string]string{"severity": a.severity},
+			Alert:       a.name,
+			Expr:        a.expr,
+			For:         a.after,
+			Labels:      map[string]string{"severity": a.severity},
 			Annotations: map[string]string{"summary": a.summary, "description": a.next},
 		})
 	}

@@ -21,7 +21,12 @@ func (a *Admin) discover(ctx context.Context, credentials *console.Credentials) 
 	if err != nil {
 		return nil, err
 	}
-	ports, groups, err := registeredPorts(ctx, &Client{Env: a.Settings.Env, Namesrv: a.nameServers(), credentials: a.User, found: &to}, "", ClientTimeout)
+	ports, groups, err := registeredPorts(ctx, &Client{
+		Env:         a.Settings.Env,
+		Namesrv:     a.nameServers(),
+		credentials: a.User,
+		found:       &to,
+	}, "", ClientTimeout)
 	if err != nil {
 		return nil, err
 	}

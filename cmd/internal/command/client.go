@@ -206,8 +206,16 @@ func (f *Client) Connect(do func(c *client.Client) error) error {
 	if dial = f.Env.Bind(dial); dial == nil {
 		dial = new(plainDialer).dial
 	}
-	c, err := client.New(client.Options{NameServers: []string{addresses}, Dial: dial, Broker: f.broker, Insist: f.Timeout, ExpectedGroups: expected,
-		AccessKey: login.AccessKey, SecretKey: login.SecretKey, Action: rand.Text()})
+	c, err := client.New(client.Options{
+		NameServers:    []string{addresses},
+		Dial:           dial,
+		Broker:         f.broker,
+		Insist:         f.Timeout,
+		ExpectedGroups: expected,
+		AccessKey:      login.AccessKey,
+		SecretKey:      login.SecretKey,
+		Action:         rand.Text(),
+	})
 	if err != nil {
 		return Usagef("%w (%s)", err, from)
 	}

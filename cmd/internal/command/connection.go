@@ -29,7 +29,11 @@ func contextConnection(c Context) connection {
 
 // fileConnection uses TLS only if the file enforces it: until then, some nodes may have no certificate.
 func fileConnection(c *config.Config, from string) connection {
-	to := connection{from: from, needsTLS: c.TLS.Mode == "enforcing", groups: map[string][]string{c.Cluster: groupNames(c)}}
+	to := connection{
+		from:     from,
+		needsTLS: c.TLS.Mode == "enforcing",
+		groups:   map[string][]string{c.Cluster: groupNames(c)},
+	}
 	to.Namesrv, to.AdminTLS = strings.Join(c.Namesrv.Addrs, ";"), c.AdminNeedsTLS()
 	if tlsport.IsReadable(c.Admin.PasswordFile) {
 		to.AccessKey, to.SecretKeyFile = c.Admin.User, c.Admin.PasswordFile

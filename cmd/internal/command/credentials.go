@@ -57,7 +57,11 @@ type Login struct {
 
 // Load finds the user: of the flags, else of the environment, else of the file that RocketMQ's own tools read.
 func (c *Credentials) Load(environ []string) (l Login, err error) {
-	l = Login{AccessKey: invocation.EnvValue(environ, accessKeyVariable), SecretKey: invocation.EnvValue(environ, secretKeyVariable), from: accessKeyVariable}
+	l = Login{
+		AccessKey: invocation.EnvValue(environ, accessKeyVariable),
+		SecretKey: invocation.EnvValue(environ, secretKeyVariable),
+		from:      accessKeyVariable,
+	}
 	if c.accessKey != "" {
 		l.AccessKey, l.from = c.accessKey, "--"+c.prefix+"access-key"
 	}

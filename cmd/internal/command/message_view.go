@@ -27,8 +27,14 @@ type MessageView struct {
 
 // ViewMessage decompresses m, and returns its view.
 func ViewMessage(q client.Queue, m *message.Message) MessageView {
-	v := MessageView{Broker: q.Broker, Queue: q.ID, Offset: int64(m.QueueOffset), Stored: time.UnixMilli(m.StoreTimestamp),
-		Flag: m.Flag, Properties: msgformat.Properties(m.Properties)}
+	v := MessageView{
+		Broker:     q.Broker,
+		Queue:      q.ID,
+		Offset:     int64(m.QueueOffset),
+		Stored:     time.UnixMilli(m.StoreTimestamp),
+		Flag:       m.Flag,
+		Properties: msgformat.Properties(m.Properties),
+	}
 	if err := client.Decompress(m); err != nil {
 		v.Unreadable = fmt.Sprintf("%d bytes, %v", len(m.Body), err)
 	} else {

@@ -122,13 +122,16 @@ func (d *plainDialer) dial(ctx context.Context, address string) (net.Conn, error
 	if err != nil {
 		return nil, err
 	}
-	return &unansweredConn{Conn: conn, explain: func(err error) error {
-		if Probe(context.WithoutCancel(ctx), address, RemotingGreeting) == TLSOnly {
-			err = client.ErrTLSOnly
-			d.refusals.Store(address, err)
-		}
-		return err
-	}}, nil
+	return &unansweredConn{
+		Conn: conn,
+		explain: func(err error) error {
+			if Probe(context.WithoutCancel(ctx), address, RemotingGreeting) == TLSOnly {
+				err = client.ErrTLSOnly
+				d.refusals.Store(address, err)
+			}
+			return err
+		},
+	}, nil
 }
 
 // unansweredConn calls explain if the server closes the connection without having sent anything.

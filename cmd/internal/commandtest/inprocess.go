@@ -19,7 +19,13 @@ type Family func(command.Environment) *cobra.Command
 func (f Family) Run(t *testing.T, environ []string, args ...string) harness.Result {
 	t.Helper()
 	var stdout, stderr strings.Builder
-	env := command.Environment{Args: append([]string{"raftmq"}, args...), Environ: environ, Stdin: strings.NewReader(""), Stdout: &stdout, Stderr: &stderr}
+	env := command.Environment{
+		Args:    append([]string{"raftmq"}, args...),
+		Environ: environ,
+		Stdin:   strings.NewReader(""),
+		Stdout:  &stdout,
+		Stderr:  &stderr,
+	}
 	root := &cobra.Command{Use: "raftmq"}
 	root.AddCommand(f(env))
 	err := command.Execute(t.Context(), root, env)

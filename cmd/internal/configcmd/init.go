@@ -251,7 +251,11 @@ func (o *configInitCommand) cluster() config.Config {
 		}
 		for g := range c.Brokers {
 			shift := (before*o.groups + g) * portStride
-			peer := config.Peer{ID: fmt.Sprintf("n%d", i), Raft: config.JoinAddress(host, 40911+shift), Client: config.JoinAddress(host, 10911+shift)}
+			peer := config.Peer{
+				ID:     fmt.Sprintf("n%d", i),
+				Raft:   config.JoinAddress(host, 40911+shift),
+				Client: config.JoinAddress(host, 10911+shift),
+			}
 			if c.Floating.Enabled {
 				peer.Client = config.JoinAddress(o.floating[i], 10911+shift)
 			}
@@ -290,7 +294,12 @@ func (o *configInitCommand) text(c config.Config, format string) []byte {
 	if o.compact {
 		return append([]byte(head), config.WriteCompact(c, format)...)
 	}
-	return append([]byte(head), config.Write(c, config.Writing{Format: format, Docs: true, OnlyChanged: !o.full, Reveal: true})...)
+	return append([]byte(head), config.Write(c, config.Writing{
+		Format:      format,
+		Docs:        true,
+		OnlyChanged: !o.full,
+		Reveal:      true,
+	})...)
 }
 
 func (o *configInitCommand) printTo(cmd *cobra.Command) error {

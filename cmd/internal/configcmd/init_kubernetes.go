@@ -75,7 +75,11 @@ func (o *configInitCommand) writeRelease(cmd *cobra.Command, args []string) erro
 		return err
 	}
 	file, dir := args[0], filepath.Dir(args[0])
-	result := initialization{File: file, Certificates: filepath.Join(dir, certificatesDir), Manifest: filepath.Join(dir, manifestFile)}
+	result := initialization{
+		File:         file,
+		Certificates: filepath.Join(dir, certificatesDir),
+		Manifest:     filepath.Join(dir, manifestFile),
+	}
 	for _, name := range []string{result.File, result.Manifest, result.Certificates} {
 		if exists(name) {
 			return fmt.Errorf("%s exists; move it away, or use another directory (%w)", name, fs.ErrExist)

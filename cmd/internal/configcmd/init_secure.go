@@ -59,9 +59,13 @@ func saveContext(environ []string, file string, c *config.Config) (name, former 
 		return "", "", err
 	}
 	added := command.Context{
-		Namesrv: strings.Join(c.Namesrv.Addrs, ";"), Admin: command.AdminAddresses(c), TokenFile: filepath.Join(dir, c.Admin.TokenFile),
-		AccessKey: c.Admin.User, SecretKeyFile: filepath.Join(dir, c.Admin.PasswordFile), TLSCA: filepath.Join(dir, c.TLS.CAFile),
-		AdminTLS: true,
+		Namesrv:       strings.Join(c.Namesrv.Addrs, ";"),
+		Admin:         command.AdminAddresses(c),
+		TokenFile:     filepath.Join(dir, c.Admin.TokenFile),
+		AccessKey:     c.Admin.User,
+		SecretKeyFile: filepath.Join(dir, c.Admin.PasswordFile),
+		TLSCA:         filepath.Join(dir, c.TLS.CAFile),
+		AdminTLS:      true,
 	}
 	base := notInName.ReplaceAllString(strings.TrimSuffix(filepath.Base(file), filepath.Ext(file)), "_")
 	name = base

@@ -95,9 +95,12 @@ func newSecretsAPI(environ []string, account string) (*secretsAPI, error) {
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM([]byte(files["ca.crt"])) // without any, the handshake fails
 	return &secretsAPI{
-		client: &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true}},
-		url:    fmt.Sprintf("https://%s/api/v1/namespaces/%s/secrets", net.JoinHostPort(host, port), files["namespace"]),
-		token:  files["token"],
+		client: &http.Client{Transport: &http.Transport{
+			TLSClientConfig:   &tls.Config{RootCAs: roots},
+			DisableKeepAlives: true,
+		}},
+		url:   fmt.Sprintf("https://%s/api/v1/namespaces/%s/secrets", net.JoinHostPort(host, port), files["namespace"]),
+		token: files["token"],
 	}, nil
 }
 

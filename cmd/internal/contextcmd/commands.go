@@ -27,7 +27,10 @@ type listed struct {
 func newList(env command.Environment) *cobra.Command {
 	var output command.Output
 	cmd := &cobra.Command{
-		Use: "list", Short: "List contexts", Example: "  raftmq context list\n  raftmq context list -o json", Args: command.Usage(cobra.NoArgs),
+		Use:     "list",
+		Short:   "List contexts",
+		Example: "  raftmq context list\n  raftmq context list -o json",
+		Args:    command.Usage(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			all, err := command.LoadContexts(env.Environ)
 			if err != nil {
@@ -57,8 +60,11 @@ func newUse(env command.Environment) *cobra.Command {
 	var output command.Output
 	var none bool
 	cmd := &cobra.Command{
-		Use: "use [NAME]", Short: "Select the context that commands use", Example: "  raftmq context use prod\n  raftmq context use --none",
-		Args: command.Usage(cobra.MaximumNArgs(1)), ValidArgsFunction: command.CompleteContexts(env.Environ),
+		Use:               "use [NAME]",
+		Short:             "Select the context that commands use",
+		Example:           "  raftmq context use prod\n  raftmq context use --none",
+		Args:              command.Usage(cobra.MaximumNArgs(1)),
+		ValidArgsFunction: command.CompleteContexts(env.Environ),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if none == (len(args) == 1) {
 				return command.Usagef("specify either the name of a context or --none")
@@ -80,8 +86,11 @@ func newUse(env command.Environment) *cobra.Command {
 func newDelete(env command.Environment) *cobra.Command {
 	var output command.Output
 	cmd := &cobra.Command{
-		Use: "delete NAME", Short: "Delete a context", Example: "  raftmq context delete staging",
-		Args: command.Usage(cobra.ExactArgs(1)), ValidArgsFunction: command.CompleteContexts(env.Environ),
+		Use:               "delete NAME",
+		Short:             "Delete a context",
+		Example:           "  raftmq context delete staging",
+		Args:              command.Usage(cobra.ExactArgs(1)),
+		ValidArgsFunction: command.CompleteContexts(env.Environ),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return edit(cmd, env, &output, func(all *command.Contexts) error {
 				_, err := all.Find(args[0])

@@ -31,7 +31,9 @@ func newSet(env command.Environment) *cobra.Command {
 	var output command.Output
 	var given command.Context
 	cmd := &cobra.Command{
-		Use: "set NAME", Short: "Create a context, or change its settings", Args: command.Usage(cobra.ExactArgs(1)),
+		Use:               "set NAME",
+		Short:             "Create a context, or change its settings",
+		Args:              command.Usage(cobra.ExactArgs(1)),
 		ValidArgsFunction: command.CompleteContexts(env.Environ),
 		Long: `Create a context, or change the given settings of an existing one. An empty value removes a setting. The first
 context becomes the current one. Only the paths of the files are saved, not their content.

@@ -23,7 +23,9 @@ type applyCommand struct {
 func NewApply(env command.Environment) *cobra.Command {
 	o := &applyCommand{}
 	cmd := &cobra.Command{
-		Use: "apply -f FILE", Short: "Make topics, consumer groups, users, rules and quotas match a file", Args: command.Usage(cobra.NoArgs),
+		Use:   "apply -f FILE",
+		Short: "Make topics, consumer groups, users, rules and quotas match a file",
+		Args:  command.Usage(cobra.NoArgs),
 		Long: `Create and update what a YAML or HCL file declares, and print the difference. The whole file is checked
 before anything changes, and a second run changes nothing. raftmq export writes such a file:
 

@@ -89,10 +89,20 @@ func (f *flags) add(cmd *cobra.Command, env command.Environment) {
 // read asks all broker groups. Without one of them, an export would be incomplete and a plan wrong.
 func (f *flags) read(ctx context.Context, via *client.Client) (*cluster, error) {
 	c := &cluster{
-		Cluster: placement.Cluster{Client: via, Name: f.cluster}, timeout: f.Timeout, addrs: map[string]string{}, routes: map[string]client.Route{},
-		topics: table[protocol.TopicConfig]{}, groups: table[protocol.SubscriptionGroupConfig]{}, users: table[user]{}, quotas: table[quotaBlock]{},
-		popModes: table[popMode]{}, overrides: table[string]{}, hashes: table[[]byte]{}, kv: table[string]{},
-		implicitTopics: table[protocol.TopicConfig]{}, implicitGroups: table[protocol.SubscriptionGroupConfig]{},
+		Cluster:        placement.Cluster{Client: via, Name: f.cluster},
+		timeout:        f.Timeout,
+		addrs:          map[string]string{},
+		routes:         map[string]client.Route{},
+		topics:         table[protocol.TopicConfig]{},
+		groups:         table[protocol.SubscriptionGroupConfig]{},
+		users:          table[user]{},
+		quotas:         table[quotaBlock]{},
+		popModes:       table[popMode]{},
+		overrides:      table[string]{},
+		hashes:         table[[]byte]{},
+		kv:             table[string]{},
+		implicitTopics: table[protocol.TopicConfig]{},
+		implicitGroups: table[protocol.SubscriptionGroupConfig]{},
 	}
 	if err := c.retry(ctx, c.findBrokers); err != nil {
 		return nil, err
@@ -192,8 +202,12 @@ func (c *cluster) readUsers(ctx context.Context, leader admin.Leader) error {
 		rules[acl.Subject] = rulesOf(acl)
 	}
 	for _, u := range users {
-		c.users.put(u.Username, leader.Name, user{Name: u.Username, Super: u.UserType == admin.UserTypes[true],
-			Disabled: unlessDefault(u.UserStatus == "disable", false), Rules: rules[admin.UserSubject+u.Username]})
+		c.users.put(u.Username, leader.Name, user{
+			Name:     u.Username,
+			Super:    u.UserType == admin.UserTypes[true],
+			Disabled: unlessDefault(u.UserStatus == "disable", false),
+			Rules:    rules[admin.UserSubject+u.Username],
+		})
 	}
 	return nil
 }

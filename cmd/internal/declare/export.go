@@ -34,7 +34,9 @@ type exportCommand struct {
 func NewExport(env command.Environment) *cobra.Command {
 	o := &exportCommand{}
 	cmd := &cobra.Command{
-		Use: "export", Short: "Print the topics, consumer groups, users, rules and quotas as a file for apply", Args: command.Usage(cobra.NoArgs),
+		Use:   "export",
+		Short: "Print the topics, consumer groups, users, rules and quotas as a file for apply",
+		Args:  command.Usage(cobra.NoArgs),
 		Long: `Print the topics, consumer groups, users, rules and quotas in the format of raftmq apply, sorted by name, with
 the settings and key-value entries that mqadmin has stored. Default settings, messages and offsets are left out.
 Standard error names any stored setting that the file lacks.

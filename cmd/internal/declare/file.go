@@ -111,7 +111,10 @@ func (v *validation) report(at config.Place, key string, err error) {
 
 // join validates the files or YAML documents of a run, and combines them.
 func (v *validation) join(parts []file) *declaration {
-	d := &declaration{manages: map[string]scope{}, scoped: slices.ContainsFunc(parts, func(f file) bool { return f.Scope != nil })}
+	d := &declaration{
+		manages: map[string]scope{},
+		scoped:  slices.ContainsFunc(parts, func(f file) bool { return f.Scope != nil }),
+	}
 	for _, f := range parts {
 		s := wholeCluster
 		if f.Scope == nil {

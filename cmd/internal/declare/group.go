@@ -76,12 +76,20 @@ func (g *group) config(old protocol.SubscriptionGroupConfig) protocol.Subscripti
 	a, _ := attributesOf(groupKeyed, g.Settings, g.Attributes)
 	d := protocol.DefaultSubscriptionGroupConfig(g.Name)
 	return protocol.SubscriptionGroupConfig{
-		GroupName: g.Name, Attributes: a, GroupSysFlag: valueOr(g.SysFlag, old.GroupSysFlag), ConsumeEnable: !valueOr(g.Paused, !old.ConsumeEnable),
-		RetryMaxTimes: valueOr(g.MaxRetries, d.RetryMaxTimes), RetryQueueNums: valueOr(g.RetryQueues, d.RetryQueueNums),
-		GroupRetryPolicy: []byte(canonicalPolicy(g.RetryPolicy)), ConsumeMessageOrderly: g.Ordered,
-		ConsumeBroadcastEnable: valueOr(g.Broadcast, true), ConsumeFromMinEnable: valueOr(g.FromMin, true),
-		ConsumeTimeoutMinute: valueOr(g.Timeout, d.ConsumeTimeoutMinute), NotifyConsumerIDsChangedEnable: valueOr(g.Notify, true),
-		BrokerID: g.BrokerID, WhichBrokerWhenConsumeSlowly: valueOr(g.SlowBrokerID, d.WhichBrokerWhenConsumeSlowly),
+		GroupName:                      g.Name,
+		Attributes:                     a,
+		GroupSysFlag:                   valueOr(g.SysFlag, old.GroupSysFlag),
+		ConsumeEnable:                  !valueOr(g.Paused, !old.ConsumeEnable),
+		RetryMaxTimes:                  valueOr(g.MaxRetries, d.RetryMaxTimes),
+		RetryQueueNums:                 valueOr(g.RetryQueues, d.RetryQueueNums),
+		GroupRetryPolicy:               []byte(canonicalPolicy(g.RetryPolicy)),
+		ConsumeMessageOrderly:          g.Ordered,
+		ConsumeBroadcastEnable:         valueOr(g.Broadcast, true),
+		ConsumeFromMinEnable:           valueOr(g.FromMin, true),
+		ConsumeTimeoutMinute:           valueOr(g.Timeout, d.ConsumeTimeoutMinute),
+		NotifyConsumerIDsChangedEnable: valueOr(g.Notify, true),
+		BrokerID:                       g.BrokerID,
+		WhichBrokerWhenConsumeSlowly:   valueOr(g.SlowBrokerID, d.WhichBrokerWhenConsumeSlowly),
 	}
 }
 
@@ -89,12 +97,19 @@ func (g *group) config(old protocol.SubscriptionGroupConfig) protocol.Subscripti
 func groupOf(c protocol.SubscriptionGroupConfig) group {
 	d := protocol.DefaultSubscriptionGroupConfig(c.GroupName)
 	g := group{
-		Name: c.GroupName, Paused: unlessDefault(!c.ConsumeEnable, false),
-		MaxRetries: unlessDefault(c.RetryMaxTimes, d.RetryMaxTimes), RetryQueues: unlessDefault(c.RetryQueueNums, d.RetryQueueNums),
-		RetryPolicy: canonicalPolicy(string(c.GroupRetryPolicy)), Ordered: c.ConsumeMessageOrderly,
-		Broadcast: unlessDefault(c.ConsumeBroadcastEnable, true), FromMin: unlessDefault(c.ConsumeFromMinEnable, true),
-		Timeout: unlessDefault(c.ConsumeTimeoutMinute, d.ConsumeTimeoutMinute), Notify: unlessDefault(c.NotifyConsumerIDsChangedEnable, true),
-		SysFlag: unlessDefault(c.GroupSysFlag, 0), BrokerID: c.BrokerID, SlowBrokerID: unlessDefault(c.WhichBrokerWhenConsumeSlowly, d.WhichBrokerWhenConsumeSlowly),
+		Name:         c.GroupName,
+		Paused:       unlessDefault(!c.ConsumeEnable, false),
+		MaxRetries:   unlessDefault(c.RetryMaxTimes, d.RetryMaxTimes),
+		RetryQueues:  unlessDefault(c.RetryQueueNums, d.RetryQueueNums),
+		RetryPolicy:  canonicalPolicy(string(c.GroupRetryPolicy)),
+		Ordered:      c.ConsumeMessageOrderly,
+		Broadcast:    unlessDefault(c.ConsumeBroadcastEnable, true),
+		FromMin:      unlessDefault(c.ConsumeFromMinEnable, true),
+		Timeout:      unlessDefault(c.ConsumeTimeoutMinute, d.ConsumeTimeoutMinute),
+		Notify:       unlessDefault(c.NotifyConsumerIDsChangedEnable, true),
+		SysFlag:      unlessDefault(c.GroupSysFlag, 0),
+		BrokerID:     c.BrokerID,
+		SlowBrokerID: unlessDefault(c.WhichBrokerWhenConsumeSlowly, d.WhichBrokerWhenConsumeSlowly),
 	}
 	g.Settings, g.Attributes = settingsOf(groupKeyed, c.Attributes)
 	return g

@@ -40,7 +40,10 @@ func (c *cluster) usualQueues(topic string) int32 {
 func (c *cluster) includeChanged() {
 	for name, holders := range c.implicitTopics {
 		usual := topicOf(protocol.TopicConfig{
-			TopicName: name, ReadQueueNums: c.usualQueues(name), WriteQueueNums: c.usualQueues(name), Perm: protocol.PermRead | protocol.PermWrite,
+			TopicName:      name,
+			ReadQueueNums:  c.usualQueues(name),
+			WriteQueueNums: c.usualQueues(name),
+			Perm:           protocol.PermRead | protocol.PermWrite,
 		})
 		for g, t := range holders {
 			if !belongsToGroup(name) || !reflect.DeepEqual(topicOf(t), usual) {

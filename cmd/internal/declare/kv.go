@@ -130,7 +130,11 @@ func (p *plan) planEntry(kind, name string, e kvEntry) bool {
 	if e.Value == old {
 		return false
 	}
-	code, header := protocol.CodePutKVConfig, protocol.Header(&protocol.PutKVHeader{Namespace: e.Namespace, Key: e.Key, Value: e.Value})
+	code, header := protocol.CodePutKVConfig, protocol.Header(&protocol.PutKVHeader{
+		Namespace: e.Namespace,
+		Key:       e.Key,
+		Value:     e.Value,
+	})
 	if e.Value == "" {
 		code, header = protocol.CodeDeleteKVConfig, &protocol.KVHeader{Namespace: e.Namespace, Key: e.Key}
 	}

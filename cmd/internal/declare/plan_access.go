@@ -20,7 +20,12 @@ func (p *plan) planUsers(ctx context.Context) error {
 		p.declared[admin.UserSubject+u.Name], changes[u.Name] = u.At, p.userChange(u)
 		if u.hasPassword() || !changes[u.Name].isEmpty() {
 			salt := rand.Text()
-			checks = append(checks, admin.UserCheck{Name: u.Name, Super: u.Super, Salt: salt, Proof: admin.PasswordProof(u.key(), salt)})
+			checks = append(checks, admin.UserCheck{
+				Name:  u.Name,
+				Super: u.Super,
+				Salt:  salt,
+				Proof: admin.PasswordProof(u.key(), salt),
+			})
 		}
 	}
 	for _, name := range p.toPrune(kindUser, admin.UserSubject, sortedKeys(p.users)) {

@@ -117,8 +117,14 @@ const acceptLoss = "; add it to the file, or accept the loss with --allow-loss"
 
 func (p *plan) pruneGroup(ctx context.Context, name string) error {
 	return p.addDeletion(ctx, deletion{
-		subject: "Group:" + name, when: deleteGroups,
-		change:   &change{Action: actionDelete, Kind: kindGroup, Name: name, Details: []string{"with its offsets, retries and dead letters"}},
+		subject: "Group:" + name,
+		when:    deleteGroups,
+		change: &change{
+			Action:  actionDelete,
+			Kind:    kindGroup,
+			Name:    name,
+			Details: []string{"with its offsets, retries and dead letters"},
+		},
 		obstacle: func(ctx context.Context) (string, error) { return p.groupObstacle(ctx, name) },
 		run:      func(ctx context.Context) error { return p.each(ctx, admin.DeleteGroup(name, admin.Keep{})) },
 	})
@@ -143,7 +149,9 @@ func (p *plan) groupObstacle(ctx context.Context, name string) (string, error) {
 func (p *plan) pruneTopic(ctx context.Context, name string) error {
 	c := &change{Action: actionDelete, Kind: kindTopic, Name: name}
 	return p.addDeletion(ctx, deletion{
-		subject: "Topic:" + name, when: deleteTopics, change: c,
+		subject: "Topic:" + name,
+		when:    deleteTopics,
+		change:  c,
 		obstacle: func(ctx context.Context) (string, error) {
 			held, err := p.contentOf(ctx, name)
 			c.Details = []string{"with " + held.summary()}

@@ -36,7 +36,11 @@ func (p *plan) planTopics(ctx context.Context) error {
 	var all []*topicPlan
 	for i, t := range p.file.Topics {
 		p.declared["Topic:"+t.Name] = t.At
-		all = append(all, &topicPlan{topic: &p.file.Topics[i], change: newChange(kindTopic, t.Name, true), requests: map[string]protocol.TopicConfig{}})
+		all = append(all, &topicPlan{
+			topic:    &p.file.Topics[i],
+			change:   newChange(kindTopic, t.Name, true),
+			requests: map[string]protocol.TopicConfig{},
+		})
 	}
 	var active []string
 	err := p.retry(ctx, func(ctx context.Context) (err error) {
@@ -195,7 +199,10 @@ func (p *plan) planNewTopic(t *topicPlan, groups []string) {
 	case t.LogicalQueues > 0:
 		t.run = p.putStatic(t, groups)
 	case t.isOrdered() || t.BrokerGroups != nil:
-		where := placement.Where{Groups: placement.Selection{Names: groups, Queues: layout, Selector: selectors[t.Selector]}, Ordered: new(t.isOrdered())}
+		where := placement.Where{
+			Groups:  placement.Selection{Names: groups, Queues: layout, Selector: selectors[t.Selector]},
+			Ordered: new(t.isOrdered()),
+		}
 		t.run = func(ctx context.Context) error {
 			if t.isOrdered() {
 				_, err := p.Put(ctx, p.topicChange(first), where)
@@ -277,7 +284,11 @@ func (p *plan) planTopicUpdate(ctx context.Context, t *topicPlan, g string, layo
 
 func (p *plan) checkExpiry(ctx context.Context, t *topicPlan, g string, retention time.Duration) error {
 	return p.retry(ctx, func(ctx context.Context) error {
-		report, err := admin.CheckLoss(ctx, admin.LeaderAt(p.Client, p.addrs[g]), loss.Query{Scope: loss.Age, Topic: t.Name, Retention: retention})
+		report, err := admin.CheckLoss(ctx, admin.LeaderAt(p.Client, p.addrs[g]), loss.Query{
+			Scope:     loss.Age,
+			Topic:     t.Name,
+			Retention: retention,
+		})
 		if errors.Is(err, admin.ErrNoLossCheck) {
 			p.loses(t.subject(), "retention", "the new retention may expire messages, which brokers before release 0.8 cannot count")
 			return nil
@@ -333,8 +344,15 @@ func (p *plan) topicChange(r protocol.TopicConfig) client.TopicChange {
 	for _, name := range sortedKeys(r.Attributes) {
 		attributes = append(attributes, strings.TrimSuffix(name+"="+r.Attributes[name], "="))
 	}
-	return client.TopicChange{Name: r.TopicName, ReadQueues: &r.ReadQueueNums, WriteQueues: &r.WriteQueueNums, Perm: &r.Perm, Order: &r.Order,
-		Attributes: strings.Join(attributes, ","), HideUnread: p.allowLoss}
+	return client.TopicChange{
+		Name:        r.TopicName,
+		ReadQueues:  &r.ReadQueueNums,
+		WriteQueues: &r.WriteQueueNums,
+		Perm:        &r.Perm,
+		Order:       &r.Order,
+		Attributes:  strings.Join(attributes, ","),
+		HideUnread:  p.allowLoss,
+	}
 }
 
 // putEach sends the requests as raftmq topic create does, which carries the subscribers to new broker groups.
@@ -385,7 +403,13 @@ func (p *plan) putStatic(t *topicPlan, groups []string) func(context.Context) er
 		if err != nil {
 			return err
 		}
-		header := &protocol.CreateTopicHeader{Topic: t.Name, DefaultTopic: t.Name, TopicFilterType: singleTag, Perm: t.config().Perm, Order: t.OrderFlag}
+		header := &protocol.CreateTopicHeader{
+			Topic:           t.Name,
+			DefaultTopic:    t.Name,
+			TopicFilterType: singleTag,
+			Perm:            t.config().Perm,
+			Order:           t.OrderFlag,
+		}
 		for _, g := range groups {
 			body := t.mapping(epoch, groups, g).EncodeDetail(t.Name, g)
 			if _, err := admin.RegisteredLeader(p.Client, p.Name, g).Invoke(ctx, protocol.CodeUpdateAndCreateStaticTopic, header, body); err != nil {

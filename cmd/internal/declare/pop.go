@@ -84,7 +84,11 @@ func (p *plan) planPopModes(g *group) (changes bool) {
 	}
 	for _, old := range p.popModesOf(g.Name, p.willHave) {
 		if !slices.ContainsFunc(g.Pop, func(m popMode) bool { return m.Topic == old.Topic }) {
-			set(&change{Action: actionDelete, Kind: kindPop, Name: g.Name + " " + old.Topic}, protocol.ModePull, popMode{Topic: old.Topic})
+			set(&change{
+				Action: actionDelete,
+				Kind:   kindPop,
+				Name:   g.Name + " " + old.Topic,
+			}, protocol.ModePull, popMode{Topic: old.Topic})
 		}
 	}
 	return changes

@@ -27,7 +27,13 @@ type progress struct {
 }
 
 func newProgress(cmd *cobra.Command, label string, total int) *progress {
-	return &progress{out: cmd.ErrOrStderr(), terminal: command.IsTerminal(cmd.ErrOrStderr()), label: label, total: total, drawn: time.Now()}
+	return &progress{
+		out:      cmd.ErrOrStderr(),
+		terminal: command.IsTerminal(cmd.ErrOrStderr()),
+		label:    label,
+		total:    total,
+		drawn:    time.Now(),
+	}
 }
 
 func (p *progress) add(n int) {

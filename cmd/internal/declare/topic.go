@@ -113,7 +113,12 @@ func (t *topic) isOrdered() bool {
 // config returns the wire form of a valid topic, without its queues.
 func (t *topic) config() protocol.TopicConfig {
 	a, _ := attributesOf(topicKeyed, t.Settings, t.Attributes)
-	return protocol.TopicConfig{TopicName: t.Name, Perm: int32(slices.Index(perms, cmp.Or(t.Perm, "rw"))), Order: t.OrderFlag, Attributes: a}
+	return protocol.TopicConfig{
+		TopicName:  t.Name,
+		Perm:       int32(slices.Index(perms, cmp.Or(t.Perm, "rw"))),
+		Order:      t.OrderFlag,
+		Attributes: a,
+	}
 }
 
 // flags returns the sys_flag and filter_type of a topic that replaces old.

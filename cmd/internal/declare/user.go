@@ -183,7 +183,12 @@ func aclOf(name string, rules []rule) protocol.ACLInfo {
 func rulesOf(info protocol.ACLInfo) (rules []rule) {
 	for _, p := range info.Policies {
 		for _, e := range p.Entries {
-			r := rule{Resource: e.Resource, Allow: lowerCase(e.Actions), From: append([]string(nil), e.SourceIPs...), Default: p.PolicyType == "Default"}
+			r := rule{
+				Resource: e.Resource,
+				Allow:    lowerCase(e.Actions),
+				From:     append([]string(nil), e.SourceIPs...),
+				Default:  p.PolicyType == "Default",
+			}
 			if e.Decision == "Deny" {
 				r.Allow, r.Deny = nil, r.Allow
 			}

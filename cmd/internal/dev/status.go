@@ -68,8 +68,17 @@ func (d *Cluster) Status(ctx context.Context) Status {
 	s := Status{Namesrv: d.Namesrv(), Nodes: []Node{}}
 	for _, g := range d.Config.Brokers {
 		for _, p := range g.Peers {
-			n := Node{ID: p.ID, Role: "dead", Client: p.Client, Raft: p.Raft, Admin: d.Config.DialAdmin(p.ID),
-				GRPC: d.Config.DialGRPC(p.ID), Dir: d.Config.MemberDir(p.ID, g.Name), BrokerID: -1, Group: g.Name}
+			n := Node{
+				ID:       p.ID,
+				Role:     "dead",
+				Client:   p.Client,
+				Raft:     p.Raft,
+				Admin:    d.Config.DialAdmin(p.ID),
+				GRPC:     d.Config.DialGRPC(p.ID),
+				Dir:      d.Config.MemberDir(p.ID, g.Name),
+				BrokerID: -1,
+				Group:    g.Name,
+			}
 			s.Nodes = append(s.Nodes, n)
 		}
 	}

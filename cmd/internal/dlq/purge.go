@@ -23,7 +23,9 @@ func newPurge(env command.Environment) *cobra.Command {
 	var output command.Output
 	var dry, yes bool
 	cmd := &cobra.Command{
-		Use: "purge GROUP", Short: "Delete all dead letters of a consumer group", Args: command.Usage(cobra.ExactArgs(1)),
+		Use:   "purge GROUP",
+		Short: "Delete all dead letters of a consumer group",
+		Args:  command.Usage(cobra.ExactArgs(1)),
 		Long: `Delete the dead-letter topic of a consumer group in every broker group, including dead letters that arrive
 while the command runs. The next dead letter creates the topic again. Retention frees the disk space later.
 

@@ -57,7 +57,10 @@ func newList(env command.Environment) *cobra.Command {
 	var f flags
 	var all bool
 	cmd := &cobra.Command{
-		Use: "list", Short: "List consumer groups and their lag", Example: "  raftmq group list\n  raftmq group list -o json", Args: command.Usage(cobra.NoArgs),
+		Use:     "list",
+		Short:   "List consumer groups and their lag",
+		Example: "  raftmq group list\n  raftmq group list -o json",
+		Args:    command.Usage(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return ask(&f, cmd, func(ctx context.Context, c *cluster) ([]summary, error) { return c.list(ctx, all) }, func(groups []summary, out io.Writer) {
 				rows := [][]string{{"GROUP", "CLIENTS", "TOPICS", "LAG", "RETRIES", "DEAD LETTERS", "ABANDONED"}}
@@ -78,8 +81,10 @@ func newList(env command.Environment) *cobra.Command {
 func newDescribe(env command.Environment) *cobra.Command {
 	var f flags
 	cmd := &cobra.Command{
-		Use: "describe GROUP", Short: "Show the clients and subscriptions of a consumer group", Example: "  raftmq group describe billing",
-		Args: command.Usage(cobra.ExactArgs(1)),
+		Use:     "describe GROUP",
+		Short:   "Show the clients and subscriptions of a consumer group",
+		Example: "  raftmq group describe billing",
+		Args:    command.Usage(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return ask(&f, cmd, func(ctx context.Context, c *cluster) (*description, error) { return c.describe(ctx, args[0]) }, (*description).print)
 		},
@@ -93,8 +98,10 @@ func newLag(env command.Environment) *cobra.Command {
 	var f flags
 	var topic string
 	cmd := &cobra.Command{
-		Use: "lag GROUP", Short: "Show a consumer group's lag per queue, in messages and time",
-		Example: "  raftmq group lag billing\n  raftmq group lag billing --topic orders -o json", Args: command.Usage(cobra.ExactArgs(1)),
+		Use:     "lag GROUP",
+		Short:   "Show a consumer group's lag per queue, in messages and time",
+		Example: "  raftmq group lag billing\n  raftmq group lag billing --topic orders -o json",
+		Args:    command.Usage(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return ask(&f, cmd, func(ctx context.Context, c *cluster) ([]queueLag, error) {
 				return c.lagWithClients(ctx, args[0], topic)

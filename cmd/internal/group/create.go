@@ -33,7 +33,9 @@ func newCreate(env command.Environment) *cobra.Command {
 	var retries int32
 	var ordered bool
 	cmd := &cobra.Command{
-		Use: "create GROUP", Short: "Create a consumer group, or change its settings", Args: command.Usage(cobra.ExactArgs(1)),
+		Use:   "create GROUP",
+		Short: "Create a consumer group, or change its settings",
+		Args:  command.Usage(cobra.ExactArgs(1)),
 		Long: `Create a consumer group in every broker group. For an existing consumer group, only the settings that are
 given change.
 
@@ -62,7 +64,9 @@ it over; with wildcard, the clients share all lite topics without subscribing.`,
 				return err
 			}
 			change := admin.GroupChange{
-				RetryMax: command.Given(cmd, "max-retries", retries), Ordered: command.Given(cmd, "ordered", ordered), Attributes: attributes.Entries(),
+				RetryMax:   command.Given(cmd, "max-retries", retries),
+				Ordered:    command.Given(cmd, "ordered", ordered),
+				Attributes: attributes.Entries(),
 			}
 			return f.With(cmd, func(ctx context.Context, c *client.Client) error {
 				if err := checkBinding(ctx, c, args[0], binding); err != nil {
@@ -112,7 +116,10 @@ func attributeChange(cmd *cobra.Command) (change topicattr.Change, binding light
 	case cmd.Flags().Changed("route-by-filter"):
 		texts["filter_grace"] = ""
 	}
-	binding = lightadmin.Binding{Parent: command.Given(cmd, "lite-parent", texts["lite_parent"]), Mode: command.Given(cmd, "lite-mode", texts["lite_mode"])}
+	binding = lightadmin.Binding{
+		Parent: command.Given(cmd, "lite-parent", texts["lite_parent"]),
+		Mode:   command.Given(cmd, "lite-mode", texts["lite_mode"]),
+	}
 	change, err = command.ParseAttributes(topicattr.OfGroups, texts)
 	return change, binding, err
 }

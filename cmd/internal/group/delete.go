@@ -24,7 +24,9 @@ func newDelete(env command.Environment) *cobra.Command {
 	var f flags
 	var dry, yes, force bool
 	cmd := &cobra.Command{
-		Use: "delete GROUP", Short: "Delete a consumer group with its offsets, retries and dead letters", Args: command.Usage(cobra.ExactArgs(1)),
+		Use:   "delete GROUP",
+		Short: "Delete a consumer group with its offsets, retries and dead letters",
+		Args:  command.Usage(cobra.ExactArgs(1)),
 		Long: `Delete a consumer group with its offsets, retries and dead letters in every broker group. The messages in the
 topics that it consumed stay.
 

@@ -77,7 +77,12 @@ func (c *cluster) describe(ctx context.Context, group string) (*description, err
 	if err := c.age(ctx, queues); err != nil {
 		return nil, err
 	}
-	d := &description{summary: summary{Group: group}, Enabled: config.ConsumeEnable, RetryMax: config.RetryMaxTimes, Members: []member{}}
+	d := &description{
+		summary:  summary{Group: group},
+		Enabled:  config.ConsumeEnable,
+		RetryMax: config.RetryMaxTimes,
+		Members:  []member{},
+	}
 	d.LiteParent, d.LiteMode = lightadmin.BindingOf(config.Attributes)
 	d.add(queues)
 	if d.Dead, err = c.held(ctx, message.DLQTopic(group)); err != nil {

@@ -50,8 +50,18 @@ func (c *cluster) lag(ctx context.Context, group, topic string) ([]queueLag, err
 	queues, err := admin.ConsumerLag(ctx, c.admin, group, topic)
 	rows := make([]queueLag, len(queues))
 	for i, q := range queues {
-		rows[i] = queueLag{Topic: q.Queue.Topic, Broker: q.Queue.Broker, Queue: q.Queue.ID, Offset: int64(q.Offset), Max: int64(q.Retained.Max),
-			Lag: q.Lag, Taken: q.InFlight, Removed: q.Removed, Backlog: q.Backlog, next: q.Next()}
+		rows[i] = queueLag{
+			Topic:   q.Queue.Topic,
+			Broker:  q.Queue.Broker,
+			Queue:   q.Queue.ID,
+			Offset:  int64(q.Offset),
+			Max:     int64(q.Retained.Max),
+			Lag:     q.Lag,
+			Taken:   q.InFlight,
+			Removed: q.Removed,
+			Backlog: q.Backlog,
+			next:    q.Next(),
+		}
 	}
 	return rows, err
 }
@@ -179,8 +189,16 @@ type summary struct {
 }
 
 func summaryOf(group string, s admin.GroupSummary) summary {
-	return summary{Group: group, Clients: len(s.Clients), Topics: len(s.Topics), Lag: s.Lag, Retries: s.Retries, Dead: s.DeadLetters,
-		Backlog: s.Backlog, Abandoned: s.Abandoned}
+	return summary{
+		Group:     group,
+		Clients:   len(s.Clients),
+		Topics:    len(s.Topics),
+		Lag:       s.Lag,
+		Retries:   s.Retries,
+		Dead:      s.DeadLetters,
+		Backlog:   s.Backlog,
+		Abandoned: s.Abandoned,
+	}
 }
 
 // summarize counts a consumer group's clients, lag, retries and dead letters.

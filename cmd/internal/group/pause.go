@@ -20,7 +20,9 @@ type consumption struct {
 
 func newPause(env command.Environment) *cobra.Command {
 	return withConsumeEnable(env, false, "paused", &cobra.Command{
-		Use: "pause GROUP", Short: "Stop delivering messages to a consumer group", Example: "  raftmq group pause billing",
+		Use:     "pause GROUP",
+		Short:   "Stop delivering messages to a consumer group",
+		Example: "  raftmq group pause billing",
 		Long: `Stop delivering messages to a consumer group until raftmq group resume. This sets consumeEnable to false in
 every broker group.
 
@@ -31,7 +33,9 @@ refused, so they log errors and retry. Producers are not affected, and retention
 
 func newResume(env command.Environment) *cobra.Command {
 	return withConsumeEnable(env, true, "resumed", &cobra.Command{
-		Use: "resume GROUP", Short: "Deliver messages to a paused consumer group again", Example: "  raftmq group resume billing",
+		Use:     "resume GROUP",
+		Short:   "Deliver messages to a paused consumer group again",
+		Example: "  raftmq group resume billing",
 	})
 }
 

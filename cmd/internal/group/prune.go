@@ -48,7 +48,9 @@ type pruner struct {
 func newPrune(env command.Environment) *cobra.Command {
 	var p pruner
 	cmd := &cobra.Command{
-		Use: "prune --idle DURATION", Short: "Delete the consumer groups that have not been used for some time", Args: command.Usage(cobra.NoArgs),
+		Use:   "prune --idle DURATION",
+		Short: "Delete the consumer groups that have not been used for some time",
+		Args:  command.Usage(cobra.NoArgs),
 		Long: `Delete the consumer groups that have had no client and no change of their offsets for some time, with their
 offsets, retries and dead letters. The command lists them and asks first.
 

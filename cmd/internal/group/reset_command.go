@@ -144,7 +144,13 @@ type move struct {
 func moveRows(moves []admin.Move) []move {
 	rows := make([]move, len(moves))
 	for i, m := range moves {
-		rows[i] = move{Topic: m.Queue.Topic, Broker: m.Queue.Broker, Queue: m.Queue.ID, Before: int64(m.Before), After: int64(m.After)}
+		rows[i] = move{
+			Topic:  m.Queue.Topic,
+			Broker: m.Queue.Broker,
+			Queue:  m.Queue.ID,
+			Before: int64(m.Before),
+			After:  int64(m.After),
+		}
 	}
 	return rows
 }

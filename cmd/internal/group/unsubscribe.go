@@ -24,7 +24,8 @@ func newUnsubscribe(env command.Environment) *cobra.Command {
 	var topic string
 	var dry, yes bool
 	cmd := &cobra.Command{
-		Use: "unsubscribe GROUP --topic TOPIC", Short: "Delete a consumer group's subscription to a topic, with its offsets",
+		Use:   "unsubscribe GROUP --topic TOPIC",
+		Short: "Delete a consumer group's subscription to a topic, with its offsets",
 		Long: `Delete a consumer group's subscription to a topic, with its offsets, in every broker group. It then has no lag
 there, and holds back neither a resize nor retention. Messages, retries and dead letters stay. A consumer that
 subscribes again starts like one of a new consumer group.

@@ -65,7 +65,9 @@ func (q *query) run(cmd *cobra.Command, ask func(context.Context, []lightadmin.S
 func newList(env command.Environment) *cobra.Command {
 	var q query
 	cmd := &cobra.Command{
-		Use: "list [TOPIC]", Short: "List the lite topics or light queues of a parent topic, or of all", Args: command.Usage(cobra.MaximumNArgs(1)),
+		Use:   "list [TOPIC]",
+		Short: "List the lite topics or light queues of a parent topic, or of all",
+		Args:  command.Usage(cobra.MaximumNArgs(1)),
 		Long: `List lite topics and light queues by name, with one row for each broker group that has one. Lite topics are
 named PARENT/NAME.
 
@@ -123,7 +125,9 @@ func errNoQueue(name string) error {
 func newDescribe(env command.Environment) *cobra.Command {
 	var q query
 	cmd := &cobra.Command{
-		Use: "describe NAME", Short: "Show the offsets, consumer groups, lag and subscribers of a lite topic or light queue", Args: command.Usage(cobra.ExactArgs(1)),
+		Use:     "describe NAME",
+		Short:   "Show the offsets, consumer groups, lag and subscribers of a lite topic or light queue",
+		Args:    command.Usage(cobra.ExactArgs(1)),
 		Example: "  raftmq light describe chat/session-17\n  raftmq light describe %LMQ%alice -o json",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			q.request.Topic = lightadmin.ParseName(args[0])
@@ -181,7 +185,9 @@ func newDelete(env command.Environment) *cobra.Command {
 	var group string
 	var yes bool
 	cmd := &cobra.Command{
-		Use: "delete NAME", Short: "Delete a lite topic or light queue, or one consumer group's offset in it", Args: command.Usage(cobra.ExactArgs(1)),
+		Use:   "delete NAME",
+		Short: "Delete a lite topic or light queue, or one consumer group's offset in it",
+		Args:  command.Usage(cobra.ExactArgs(1)),
 		Long: `Delete a lite topic or a light queue with its consumer offsets, in every broker group. Its consumers do not get
 the messages that they have not read; those stay in the parent topic. The next message creates it again.`,
 		Example: "  raftmq light delete chat/session-17 --yes\n  raftmq light delete %LMQ%alice --group %LMQ%phone --yes",

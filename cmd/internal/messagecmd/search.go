@@ -32,7 +32,9 @@ type searchCommand struct {
 func newSearch(env command.Environment) *cobra.Command {
 	o := &searchCommand{}
 	cmd := &cobra.Command{
-		Use: "search TOPIC", Short: "Find the messages of a topic by time, tag, properties or text", Args: command.Usage(cobra.ExactArgs(1)),
+		Use:   "search TOPIC",
+		Short: "Find the messages of a topic by time, tag, properties or text",
+		Args:  command.Usage(cobra.ExactArgs(1)),
 		Long: `Print the messages that meet all conditions, as they are found. The brokers read the topic from its newest
 message back into the archive, so a time range makes the search quicker. It needs the right to consume the topic.
 

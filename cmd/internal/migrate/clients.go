@@ -70,7 +70,10 @@ func (m *Mirror) applications(ctx context.Context, old []broker) (all []applicat
 		delete(table.Data, "CLIENT_INNER_PRODUCER") // every Java client has it, also a dashboard
 		for group, producers := range table.Data {
 			for _, p := range producers {
-				all = append(all, application{Connection: protocol.Connection{ClientAddr: p.RemoteIP, Language: p.Language, Version: p.Version}, group: group})
+				all = append(all, application{
+					Connection: protocol.Connection{ClientAddr: p.RemoteIP, Language: p.Language, Version: p.Version},
+					group:      group,
+				})
 			}
 		}
 	}

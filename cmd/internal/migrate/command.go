@@ -175,7 +175,13 @@ func (o *options) connect(flag, addresses string, l *command.Login, dial func(co
 		return nil, command.Usagef("missing flag %s with the cluster's NameServer addresses, e.g. %s 10.0.0.1:9876", flag, flag)
 	}
 	dial = o.env.Bind(dial)
-	c, err := client.New(client.Options{NameServers: []string{addresses}, Dial: dial, Timeout: patience, AccessKey: l.AccessKey, SecretKey: l.SecretKey})
+	c, err := client.New(client.Options{
+		NameServers: []string{addresses},
+		Dial:        dial,
+		Timeout:     patience,
+		AccessKey:   l.AccessKey,
+		SecretKey:   l.SecretKey,
+	})
 	if err != nil {
 		return nil, command.Usagef("%s: %w", flag, err)
 	}

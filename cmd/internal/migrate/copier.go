@@ -59,7 +59,14 @@ type span struct {
 }
 
 func newCopier(m *Mirror, p *plan, from client.Queue) *copier {
-	return &copier{m: m, from: from, to: p.queues[from], pop: p.pops[from], whole: p.whole[from.Topic], copierState: copierState{rewindTo: none}}
+	return &copier{
+		m:           m,
+		from:        from,
+		to:          p.queues[from],
+		pop:         p.pops[from],
+		whole:       p.whole[from.Topic],
+		copierState: copierState{rewindTo: none},
+	}
 }
 
 func (l *copier) state() copierState {

@@ -74,8 +74,17 @@ type Mirror struct {
 
 // NewMirror returns a mirror from one cluster to another. The clients stay the caller's.
 func NewMirror(from, to *client.Client, o Options) *Mirror {
-	return &Mirror{from: from, to: to, originals: from.NewPullConsumer(Group), copies: to.NewPullConsumer(Group), opts: o,
-		carried: map[reading]carried{}, census: newCensus(from), copiers: map[client.Queue]*copier{}, sources: map[string]bool{}}
+	return &Mirror{
+		from:      from,
+		to:        to,
+		originals: from.NewPullConsumer(Group),
+		copies:    to.NewPullConsumer(Group),
+		opts:      o,
+		carried:   map[reading]carried{},
+		census:    newCensus(from),
+		copiers:   map[client.Queue]*copier{},
+		sources:   map[string]bool{},
+	}
 }
 
 func (m *Mirror) copier(q client.Queue) *copier {

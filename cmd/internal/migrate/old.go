@@ -37,7 +37,12 @@ func read(ctx context.Context, c *client.Client, old bool) ([]broker, error) {
 	}
 	out := make([]broker, 0, len(all))
 	for _, b := range all {
-		one := broker{name: b.Name, cluster: b.Cluster, leads: b.Leader() != "", addr: b.Addrs[slices.Min(slices.Collect(maps.Keys(b.Addrs)))]}
+		one := broker{
+			name:    b.Name,
+			cluster: b.Cluster,
+			leads:   b.Leader() != "",
+			addr:    b.Addrs[slices.Min(slices.Collect(maps.Keys(b.Addrs)))],
+		}
 		if err := one.readTables(ctx, c); err != nil {
 			return nil, fmt.Errorf("broker %s: %w", b.Name, err)
 		}

@@ -117,15 +117,28 @@ func send(ctx context.Context, c *client.Client, some []*message.Message, from, 
 	}
 	m := some[0]
 	h := &protocol.SendMessageHeader{
-		ProducerGroup: Group, Topic: to.Topic, DefaultTopic: message.AutoCreateKey, DefaultTopicQueueNums: 8, QueueID: to.ID, BrokerName: to.Broker,
-		SysFlag: sysFlagOf(m), BornTimestamp: m.BornTimestamp, Flag: m.Flag, Properties: propertiesOf(m, from, extra...),
-		ReconsumeTimes: m.ReconsumeTimes, MaxReconsumeTimes: m.ReconsumeTimes, // it was not given up
+		ProducerGroup:         Group,
+		Topic:                 to.Topic,
+		DefaultTopic:          message.AutoCreateKey,
+		DefaultTopicQueueNums: 8,
+		QueueID:               to.ID,
+		BrokerName:            to.Broker,
+		SysFlag:               sysFlagOf(m),
+		BornTimestamp:         m.BornTimestamp,
+		Flag:                  m.Flag,
+		Properties:            propertiesOf(m, from, extra...),
+		ReconsumeTimes:        m.ReconsumeTimes,
+		MaxReconsumeTimes:     m.ReconsumeTimes, // it was not given up
 	}
 	code, body := protocol.CodeSendMessageV2, m.Body
 	if len(some) > 1 {
 		code, body, h.Batch = protocol.CodeSendBatchMessage, nil, true
 		for _, m := range some {
-			body = message.AppendBatchPart(body, message.BatchPart{Flag: m.Flag, Body: m.Body, Properties: propertiesOf(m, from, extra...)})
+			body = message.AppendBatchPart(body, message.BatchPart{
+				Flag:       m.Flag,
+				Body:       m.Body,
+				Properties: propertiesOf(m, from, extra...),
+			})
 		}
 	}
 	resp, err := c.Invoke(ctx, addr, code, h, body)

@@ -57,7 +57,12 @@ type census struct {
 }
 
 func newCensus(c *client.Client) *census {
-	return &census{client: c, reader: c.NewPullConsumer(message.ToolsConsumerGroup), settle: settleTime, expired: map[string]offset.Queue{}}
+	return &census{
+		client:  c,
+		reader:  c.NewPullConsumer(message.ToolsConsumerGroup),
+		settle:  settleTime,
+		expired: map[string]offset.Queue{},
+	}
 }
 
 // count asks every broker.

@@ -14,7 +14,12 @@ import (
 // Users and rules. RocketMQ's tools print passwords; brokers of ours do not have them.
 
 func userInfo(c *call) protocol.UserInfo {
-	return protocol.UserInfo{Username: c.text('u', ""), Password: c.text('p', ""), UserType: c.text('t', ""), UserStatus: c.text('s', "")}
+	return protocol.UserInfo{
+		Username:   c.text('u', ""),
+		Password:   c.text('p', ""),
+		UserType:   c.text('t', ""),
+		UserStatus: c.text('s', ""),
+	}
 }
 
 func createUser(ctx context.Context, c *call) error {
@@ -99,7 +104,10 @@ func getACL(ctx context.Context, c *call) error {
 
 func listACL(ctx context.Context, c *call) error {
 	var list protocol.ACLList
-	err := queryFirstLeader(ctx, c, protocol.CodeAuthListACL, &protocol.ACLListHeader{SubjectFilter: c.text('s', ""), ResourceFilter: c.text('r', "")}, &list)
+	err := queryFirstLeader(ctx, c, protocol.CodeAuthListACL, &protocol.ACLListHeader{
+		SubjectFilter:  c.text('s', ""),
+		ResourceFilter: c.text('r', ""),
+	}, &list)
 	if err == nil {
 		printRules(c, list)
 	}

@@ -66,7 +66,11 @@ func showReset(ctx context.Context, c *call) error {
 	}
 	to := admin.Target{Time: t}
 	if o := c.number('o', -1); o != -1 {
-		at, err := presentOffset(ctx, c.client, client.Queue{Topic: scope.Topic, Broker: scope.Broker, ID: scope.QueueID}, offset.Queue(o))
+		at, err := presentOffset(ctx, c.client, client.Queue{
+			Topic:  scope.Topic,
+			Broker: scope.Broker,
+			ID:     scope.QueueID,
+		}, offset.Queue(o))
 		if err != nil {
 			return err
 		}

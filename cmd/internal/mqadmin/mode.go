@@ -15,7 +15,12 @@ func setConsumeMode(ctx context.Context, c *call) error {
 	if mode != protocol.ModePull && mode != protocol.ModePop {
 		return fmt.Errorf("%w setConsumeMode: -m %s: use PULL or POP", ErrUsage, c.text('m', ""))
 	}
-	m := protocol.RequestMode{Topic: c.text('t', ""), ConsumerGroup: c.text('g', ""), Mode: mode, ShareQueues: int32(c.number('q', 0))}
+	m := protocol.RequestMode{
+		Topic:         c.text('t', ""),
+		ConsumerGroup: c.text('g', ""),
+		Mode:          mode,
+		ShareQueues:   int32(c.number('q', 0)),
+	}
 	if err := c.change(ctx, admin.Request(protocol.CodeSetMessageRequestMode, nil, m.Encode()), "set consume mode to ", " success."); err != nil {
 		return err
 	}

@@ -28,8 +28,13 @@ func queryCq(ctx context.Context, c *call) error {
 		addr = route.Brokers[0].Addrs[0]
 	}
 	index := c.number('i', 0)
-	h := &protocol.ConsumeQueueHeader{Topic: c.text('t', ""), QueueID: int32(c.number('q', 0)), Index: index,
-		Count: int32(c.number('c', 10)), ConsumerGroup: c.text('g', "")}
+	h := &protocol.ConsumeQueueHeader{
+		Topic:         c.text('t', ""),
+		QueueID:       int32(c.number('q', 0)),
+		Index:         index,
+		Count:         int32(c.number('c', 10)),
+		ConsumerGroup: c.text('g', ""),
+	}
 	var body protocol.ConsumeQueueUnits
 	if err := c.ask(ctx, addr, protocol.CodeQueryConsumeQueue, h, nil, &body); err != nil {
 		return err

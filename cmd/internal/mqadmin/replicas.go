@@ -162,7 +162,11 @@ func electMaster(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	h := &protocol.ElectMasterHeader{ClusterName: c.text('c', ""), BrokerName: c.text(letterOf("bn"), ""), BrokerID: c.number('b', 0)}
+	h := &protocol.ElectMasterHeader{
+		ClusterName: c.text('c', ""),
+		BrokerName:  c.text(letterOf("bn"), ""),
+		BrokerID:    c.number('b', 0),
+	}
 	resp, err := c.client.Invoke(ctx, controller.LeaderAddress, protocol.CodeControllerElectMaster, h, nil)
 	if err != nil {
 		return err

@@ -64,8 +64,13 @@ func updateStaticTopic(ctx context.Context, c *call) error {
 		}
 		config := cmp.Or(p.config, example)
 		header := &protocol.CreateTopicHeader{
-			Topic: topic, ReadQueueNums: queues, WriteQueueNums: queues, Perm: config.Perm, TopicFilterType: config.TopicFilterType,
-			TopicSysFlag: config.TopicSysFlag, Order: config.Order,
+			Topic:           topic,
+			ReadQueueNums:   queues,
+			WriteQueueNums:  queues,
+			Perm:            config.Perm,
+			TopicFilterType: config.TopicFilterType,
+			TopicSysFlag:    config.TopicSysFlag,
+			Order:           config.Order,
 		}
 		body := topicattr.NewMapping(epoch, queues, p.hosted).EncodeDetail(topic, p.group)
 		if _, err := c.client.Invoke(ctx, p.leader, protocol.CodeUpdateAndCreateStaticTopic, header, body); err != nil {

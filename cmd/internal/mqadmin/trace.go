@@ -27,7 +27,11 @@ type trace struct {
 func queryMsgTraceByID(ctx context.Context, c *call) error {
 	id, topic := c.text('i', ""), c.text('t', message.TraceTopic)
 	found, err := c.admin.QueryMessages(ctx, &protocol.QueryMessageHeader{
-		Topic: topic, Key: id, MaxNum: int32(c.number('c', 64)), BeginTimestamp: c.number('b', 0), EndTimestamp: c.number('e', math.MaxInt64),
+		Topic:          topic,
+		Key:            id,
+		MaxNum:         int32(c.number('c', 64)),
+		BeginTimestamp: c.number('b', 0),
+		EndTimestamp:   c.number('e', math.MaxInt64),
 	})
 	if err != nil {
 		return err
@@ -52,7 +56,14 @@ func tracesOf(id string, m *message.Message) (all []trace) {
 		f := strings.Split(record, "\x01")
 		switch {
 		case f[0] == "Pub" && len(f) > 12 && f[5] == id:
-			all = append(all, trace{kind: "Pub", group: f[3], host: host, at: millis(f[1]), took: f[10], state: f[min(len(f)-1, 13)]})
+			all = append(all, trace{
+				kind:  "Pub",
+				group: f[3],
+				host:  host,
+				at:    millis(f[1]),
+				took:  f[10],
+				state: f[min(len(f)-1, 13)],
+			})
 		case f[0] == "SubAfter" && len(f) > 8 && f[2] == id:
 			all = append(all, trace{kind: "Sub", group: f[8], host: host, at: millis(f[7]), took: f[3], state: f[4]})
 		}

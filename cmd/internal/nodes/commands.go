@@ -126,7 +126,10 @@ their disks cannot take the members.`,
 				}
 				for _, n := range status.Nodes {
 					if slices.Contains(args, n.Name) != keep {
-						return &command.ExitError{Code: command.ExitFailed, Err: fmt.Errorf("node %s is still in the cluster: its removal was cancelled", n.Name)}
+						return &command.ExitError{
+							Code: command.ExitFailed,
+							Err:  fmt.Errorf("node %s is still in the cluster: its removal was cancelled", n.Name),
+						}
 					}
 				}
 				printNodes(cmd.OutOrStdout(), status.Nodes)

@@ -40,7 +40,9 @@ type quotaChange struct {
 func newSet(env command.Environment) *cobra.Command {
 	var f command.Client
 	cmd := &cobra.Command{
-		Use: "set SUBJECT", Short: "Set or change a quota", Args: command.Usage(cobra.ExactArgs(1)),
+		Use:   "set SUBJECT",
+		Short: "Set or change a quota",
+		Args:  command.Usage(cobra.ExactArgs(1)),
 		Long: `Set the limits given by flags, and keep the subject's other limits. SUBJECT is User:NAME, Topic:NAME or Group:NAME
 (a consumer group), and must exist. Each broker group enforces the limits separately.
 
@@ -122,7 +124,9 @@ func change(ctx context.Context, cmd *cobra.Command, c *client.Client, code int3
 func newDelete(env command.Environment) *cobra.Command {
 	var f command.Client
 	cmd := &cobra.Command{
-		Use: "delete SUBJECT", Short: "Remove all limits of a user, topic or consumer group", Args: command.Usage(cobra.ExactArgs(1)),
+		Use:     "delete SUBJECT",
+		Short:   "Remove all limits of a user, topic or consumer group",
+		Args:    command.Usage(cobra.ExactArgs(1)),
 		Long:    "Remove a quota. Deleting a user, topic or consumer group does not remove its quota; only this command does.",
 		Example: "  raftmq quota delete User:shop",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -161,7 +165,10 @@ func newList(env command.Environment) *cobra.Command {
 	var f command.Client
 	var output command.Output
 	cmd := &cobra.Command{
-		Use: "list", Short: "List quotas", Example: "  raftmq quota list\n  raftmq quota list -o json", Args: command.Usage(cobra.NoArgs),
+		Use:     "list",
+		Short:   "List quotas",
+		Example: "  raftmq quota list\n  raftmq quota list -o json",
+		Args:    command.Usage(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := output.Check(); err != nil {
 				return err
@@ -184,8 +191,13 @@ func printQuotas(cmd *cobra.Command, output *command.Output, quotas []clusterQuo
 	listed := make([]listedQuota, len(quotas))
 	for i, q := range quotas {
 		listed[i] = listedQuota{
-			Subject: q.Subject, SendMessages: q.Limits[admin.LimitSendMessages], SendBytes: q.Limits[admin.LimitSendBytes],
-			ConsumeMessages: q.Limits[admin.LimitConsumeMessages], ConsumeBytes: q.Limits[admin.LimitConsumeBytes], BrokerGroups: q.brokerGroups, Note: q.note(),
+			Subject:         q.Subject,
+			SendMessages:    q.Limits[admin.LimitSendMessages],
+			SendBytes:       q.Limits[admin.LimitSendBytes],
+			ConsumeMessages: q.Limits[admin.LimitConsumeMessages],
+			ConsumeBytes:    q.Limits[admin.LimitConsumeBytes],
+			BrokerGroups:    q.brokerGroups,
+			Note:            q.note(),
 		}
 	}
 	return output.Print(cmd, listed, func() {

@@ -40,7 +40,11 @@ func NewScript(env command.Environment) *cobra.Command {
 	if s == nil {
 		return nil
 	}
-	return &cobra.Command{Use: s.name, DisableFlagParsing: true, RunE: func(cmd *cobra.Command, _ []string) error { return s.run(cmd) }}
+	return &cobra.Command{
+		Use:                s.name,
+		DisableFlagParsing: true,
+		RunE:               func(cmd *cobra.Command, _ []string) error { return s.run(cmd) },
+	}
 }
 
 func parseScript(env command.Environment) *script {
@@ -88,10 +92,16 @@ func (s *script) run(cmd *cobra.Command) error {
 	for _, note := range slices.Concat(s.ignored(), unusedMounts(s.mountPoints(), dataDir, s.brokerFile())) {
 		fmt.Fprintln(cmd.ErrOrStderr(), "note:", note)
 	}
-	o := process.Options{Env: s.env, Config: c, SecondGRPC: p.SecondGRPC, RocketMQMetrics: p.Metrics, Load: func() (*config.Loaded, error) {
-		_, c, err := s.load()
-		return c, err
-	}}
+	o := process.Options{
+		Env:             s.env,
+		Config:          c,
+		SecondGRPC:      p.SecondGRPC,
+		RocketMQMetrics: p.Metrics,
+		Load: func() (*config.Loaded, error) {
+			_, c, err := s.load()
+			return c, err
+		},
+	}
 	switch {
 	case s.name == "mqnamesrv":
 		return process.RunNameServer(cmd.Context(), o)

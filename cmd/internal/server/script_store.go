@@ -47,7 +47,10 @@ func importStore(store string, c *config.Loaded, log io.Writer) process.Initial 
 			delete(groups.SubscriptionGroupTable, name)
 		}
 	}
-	initial := process.Initial{Topics: userTopics(topics.TopicConfigTable, c), Groups: userGroups(groups.SubscriptionGroupTable)}
+	initial := process.Initial{
+		Topics: userTopics(topics.TopicConfigTable, c),
+		Groups: userGroups(groups.SubscriptionGroupTable),
+	}
 	if len(initial.Topics)+len(initial.Groups) == 0 {
 		return process.Initial{}
 	}
@@ -109,7 +112,12 @@ func userTopics(table map[string]protocol.TopicConfig, c *config.Loaded) (topics
 		}
 		perm := t.Perm &^ protocol.PermInherit // only the template for new topics has it here
 		topics = append(topics, client.TopicChange{
-			Name: name, ReadQueues: &t.ReadQueueNums, WriteQueues: &t.WriteQueueNums, Perm: &perm, Order: &t.Order, Attributes: strings.Join(attributes, ","),
+			Name:        name,
+			ReadQueues:  &t.ReadQueueNums,
+			WriteQueues: &t.WriteQueueNums,
+			Perm:        &perm,
+			Order:       &t.Order,
+			Attributes:  strings.Join(attributes, ","),
 		})
 	}
 	return topics

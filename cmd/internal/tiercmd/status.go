@@ -128,7 +128,12 @@ func statusOf(nodes *console.Nodes, group string) groupStatus {
 		}
 		return *m.Tier
 	}
-	g := groupStatus{Group: group, TierView: viewOf(nodes.Leader(group)), Members: map[string]string{}, Problems: map[string]string{}}
+	g := groupStatus{
+		Group:    group,
+		TierView: viewOf(nodes.Leader(group)),
+		Members:  map[string]string{},
+		Problems: map[string]string{},
+	}
 	for _, m := range nodes.Members {
 		if m.Group == group {
 			g.Members[m.Node] = viewOf(&m).State

@@ -31,7 +31,8 @@ type topicCreateCommand struct {
 func newTopicCreate(env command.Environment) *cobra.Command {
 	o := &topicCreateCommand{}
 	cmd := &cobra.Command{
-		Use: "create TOPIC", Short: "Create or update a topic on every broker group",
+		Use:   "create TOPIC",
+		Short: "Create or update a topic on every broker group",
 		Long: `Create a topic on every broker group. If the topic exists, change only the settings given by flags and print
 their previous values. A topic that is ordered, or was placed with --groups, keeps its broker groups.
 
@@ -47,7 +48,8 @@ With --type PRIORITY, each queue is a priority: 0 is the lowest, and pop consume
 
 --compacted keeps the last message of each key beyond retention. It implies --ordered, except with --broker.
 Neither it nor the queues of such a topic can be changed later.`,
-		Example: "  raftmq topic create orders --queues 4\n  raftmq topic create orders --perm r\n  raftmq topic create payments --groups 2 --ordered", Args: command.Usage(cobra.ExactArgs(1)),
+		Example: "  raftmq topic create orders --queues 4\n  raftmq topic create orders --perm r\n  raftmq topic create payments --groups 2 --ordered",
+		Args:    command.Usage(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			change, err := o.change(cmd, args[0])
 			if err != nil {
@@ -82,7 +84,9 @@ func (o *topicCreateCommand) addSettings(cmd *cobra.Command, env command.Environ
 func newTopicUpdate(env command.Environment) *cobra.Command {
 	o := &topicCreateCommand{}
 	cmd := &cobra.Command{
-		Use: "update TOPIC", Short: "Change the settings of an existing topic", Args: command.Usage(cobra.ExactArgs(1)),
+		Use:   "update TOPIC",
+		Short: "Change the settings of an existing topic",
+		Args:  command.Usage(cobra.ExactArgs(1)),
 		Long: `Change the settings given by flags in the broker groups that have the topic, and print their previous values.
 Unlike raftmq topic create, the command fails if the topic does not exist, and never adds a broker group.
 
@@ -152,8 +156,11 @@ func newCreation(topic string, changed []client.TopicChanged) creation {
 	result := creation{Topic: topic}
 	for i := range changed {
 		c := &changed[i]
-		b := brokerCreation{Address: c.Addr, Created: c.Was == nil,
-			After: topicSettings{c.Is.ReadQueueNums, c.Is.WriteQueueNums, permName(c.Is.Perm), c.Is.Attributes}}
+		b := brokerCreation{
+			Address: c.Addr,
+			Created: c.Was == nil,
+			After:   topicSettings{c.Is.ReadQueueNums, c.Is.WriteQueueNums, permName(c.Is.Perm), c.Is.Attributes},
+		}
 		if c.Was != nil {
 			b.Before = &topicSettings{c.Was.ReadQueueNums, c.Was.WriteQueueNums, permName(c.Was.Perm), c.Was.Attributes}
 		}
@@ -173,7 +180,14 @@ func (o *topicCreateCommand) change(cmd *cobra.Command, topic string) (client.To
 	}
 	attributes, err := attributeChange(cmd)
 	queues, perm := command.Given(cmd, "queues", o.queues), command.Given(cmd, "perm", bits)
-	return client.TopicChange{Name: topic, ReadQueues: queues, WriteQueues: queues, Perm: perm, Attributes: attributes.String(), HideUnread: o.hideUnread}, err
+	return client.TopicChange{
+		Name:        topic,
+		ReadQueues:  queues,
+		WriteQueues: queues,
+		Perm:        perm,
+		Attributes:  attributes.String(),
+		HideUnread:  o.hideUnread,
+	}, err
 }
 
 func attributeChange(cmd *cobra.Command) (topicattr.Change, error) {

@@ -50,7 +50,9 @@ func NewLightConsume(env command.Environment) *cobra.Command {
 	var count int
 	var timeout time.Duration
 	cmd := &cobra.Command{
-		Use: "consume NAME", Short: "Print the messages of a lite topic or light queue", Args: command.Usage(cobra.ExactArgs(1)),
+		Use:   "consume NAME",
+		Short: "Print the messages of a lite topic or light queue",
+		Args:  command.Usage(cobra.ExactArgs(1)),
 		Long: `Print the messages of a lite topic (PARENT/NAME) or a light queue from all broker groups, until interrupted,
 until --count messages are printed, or until none has arrived for --timeout (0 waits forever). The command
 stores no offsets, and takes no message from a consumer.`,

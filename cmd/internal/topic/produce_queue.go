@@ -173,7 +173,11 @@ func (ch *chooser) refresh(ctx context.Context) {
 // choose returns the queue for m, or nil if any will do. It may give m a message group.
 func (ch *chooser) choose(ctx context.Context, m *client.Message, w wish) (_ *client.Queue, err error) {
 	p := m.Properties
-	w.key = client.Key{MessageGroup: p[message.PropertyShardingKey], LiteTopic: p[message.PropertyLiteTopic], Keys: p[message.PropertyKeys]}
+	w.key = client.Key{
+		MessageGroup: p[message.PropertyShardingKey],
+		LiteTopic:    p[message.PropertyLiteTopic],
+		Keys:         p[message.PropertyKeys],
+	}
 	if w == (wish{queue: -1}) {
 		return nil, nil
 	}

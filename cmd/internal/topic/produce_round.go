@@ -80,7 +80,11 @@ type sender struct {
 
 func newSender(c *client.Client, timeout time.Duration) *sender {
 	options := client.ProducerOptions{
-		RetryFor: timeout, RetryWaitMax: time.Second, Timeout: min(time.Second, timeout), RetryFlowControl: true, DefaultQueues: createdQueues,
+		RetryFor:         timeout,
+		RetryWaitMax:     time.Second,
+		Timeout:          min(time.Second, timeout),
+		RetryFlowControl: true,
+		DefaultQueues:    createdQueues,
 	}
 	return &sender{producer: c.NewProducer(options), timeout: timeout, window: 1}
 }

@@ -32,7 +32,9 @@ func newTopicExpand(env command.Environment) *cobra.Command {
 	var f command.Client
 	var cluster, text string
 	cmd := &cobra.Command{
-		Use: "expand TOPIC", Short: "Give a topic queues in more broker groups", Args: command.Usage(cobra.ExactArgs(1)),
+		Use:   "expand TOPIC",
+		Short: "Give a topic queues in more broker groups",
+		Args:  command.Usage(cobra.ExactArgs(1)),
 		Long: `Add broker groups to a topic, with the queues and settings that it has in the first. Sends continue, and
 consumer groups read the new queues from their first message.
 
@@ -76,7 +78,9 @@ type resized struct {
 func newTopicResize(env command.Environment) *cobra.Command {
 	o := &topicResizeCommand{}
 	cmd := &cobra.Command{
-		Use: "resize TOPIC", Short: "Change the queues of an ordered topic, keeping the order of each key", Args: command.Usage(cobra.ExactArgs(1)),
+		Use:   "resize TOPIC",
+		Short: "Change the queues of an ordered topic, keeping the order of each key",
+		Args:  command.Usage(cobra.ExactArgs(1)),
 		Long: `Change the write queues or the broker groups of a topic whose producers choose a queue by key. The topic
 refuses sends for at least 65 s: until its consumer groups have consumed everything and all producers know the new
 queues. Old queues stay readable. Afterwards the topic has a fixed layout.

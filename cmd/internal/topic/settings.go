@@ -53,11 +53,17 @@ func settingsOf(t *protocol.TopicConfig, route *client.Route, defaults protocol.
 	for _, a := range topicattr.OfTopics.Keyed() {
 		all = append(all, attributeSetting(a, t.Attributes, defaults))
 		if a.Name == topicattr.AttributeType {
-			all = append(all, setting{Name: "ordered", Value: fmt.Sprint(route.FixedLayout != "")}, setting{Name: "order_flag", Value: fmt.Sprint(t.Order)})
+			all = append(all, setting{
+				Name:  "ordered",
+				Value: fmt.Sprint(route.FixedLayout != ""),
+			}, setting{Name: "order_flag", Value: fmt.Sprint(t.Order)})
 		}
 	}
 	if route.FixedLayout != "" {
-		all = append(all, setting{Name: "layout", Value: route.FixedLayout}, setting{Name: "selector", Value: cmp.Or(route.Selector, "jump")})
+		all = append(all, setting{Name: "layout", Value: route.FixedLayout}, setting{
+			Name:  "selector",
+			Value: cmp.Or(route.Selector, "jump"),
+		})
 	}
 	for _, name := range slices.Sorted(maps.Keys(t.Attributes)) {
 		if topicattr.OfTopics.Owner(name) == nil {

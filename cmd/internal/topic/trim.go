@@ -31,7 +31,9 @@ type topicTrimCommand struct {
 func newTopicTrim(env command.Environment) *cobra.Command {
 	o := &topicTrimCommand{}
 	cmd := &cobra.Command{
-		Use: "trim TOPIC --to WHERE", Short: "Delete the messages of a topic before a time or an offset", Args: command.Usage(cobra.ExactArgs(1)),
+		Use:   "trim TOPIC --to WHERE",
+		Short: "Delete the messages of a topic before a time or an offset",
+		Args:  command.Usage(cobra.ExactArgs(1)),
 		Long: `Delete the messages before WHERE, which is a time, an offset, last (all messages) or first (none), as in
 raftmq group reset. Queues that do not contain the given offset are not changed. This cannot be undone.
 
@@ -101,7 +103,11 @@ func (o *topicTrimCommand) plan(ctx context.Context, c *client.Client, to admin.
 	}
 	o.lost = loss.Report{}
 	for broker, ends := range o.moves.Ends() {
-		part, err := admin.CheckLoss(ctx, admin.RegisteredLeader(c, "", broker), loss.Query{Scope: loss.Below, Topic: o.scope.Topic, Ends: ends})
+		part, err := admin.CheckLoss(ctx, admin.RegisteredLeader(c, "", broker), loss.Query{
+			Scope: loss.Below,
+			Topic: o.scope.Topic,
+			Ends:  ends,
+		})
 		if errors.Is(err, admin.ErrNoLossCheck) {
 			return admin.Definite(fmt.Errorf("broker group %s cannot trim topics: %w", broker, err))
 		} else if err != nil && !client.IsUnauthorized(err) { // the report needs another permission than the change

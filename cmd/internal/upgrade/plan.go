@@ -70,7 +70,14 @@ func order(all []*node) []*node {
 // plan returns the steps of an upgrade, in order. Nodes that run the wanted version are left alone.
 func plan(all []*node, wanted string) (steps []*step) {
 	for _, n := range order(all) {
-		s := &step{Node: n.name, Groups: n.groups, Leads: append([]string{}, n.leads...), Action: "restart", Before: n.version, planned: n}
+		s := &step{
+			Node:    n.name,
+			Groups:  n.groups,
+			Leads:   append([]string{}, n.leads...),
+			Action:  "restart",
+			Before:  n.version,
+			planned: n,
+		}
 		switch {
 		case !n.answers():
 			s.Action = "start"

@@ -91,8 +91,15 @@ func (o *upgradeCommand) run(cmd *cobra.Command) error {
 		}
 		return o.output.Print(cmd, steps, func() { command.Table(cmd.OutOrStdout(), planTable(steps)) })
 	}
-	u := &upgrade{ports: c.Ports(), empty: empty, credentials: c.Credentials(), wanted: wanted, restarter: restarter, timeout: o.timeout,
-		say: func(format string, args ...any) { fmt.Fprintf(cmd.ErrOrStderr(), format+"\n", args...) }}
+	u := &upgrade{
+		ports:       c.Ports(),
+		empty:       empty,
+		credentials: c.Credentials(),
+		wanted:      wanted,
+		restarter:   restarter,
+		timeout:     o.timeout,
+		say:         func(format string, args ...any) { fmt.Fprintf(cmd.ErrOrStderr(), format+"\n", args...) },
+	}
 	err = u.run(ctx, steps)
 	if printed := o.output.Print(cmd, steps, func() { command.Table(cmd.OutOrStdout(), resultTable(steps)) }); err == nil {
 		err = printed

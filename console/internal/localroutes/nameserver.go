@@ -35,10 +35,18 @@ func (n NameServer) answer(r *remoting.Request) *remoting.Command {
 		if t == nil {
 			return &remoting.Command{Code: protocol.TopicNotExist, Remark: "there is no topic " + h.Topic}
 		}
-		queues := protocol.QueueData{BrokerName: n.Group, Perm: t.Perm, ReadQueueNums: t.ReadQueues, WriteQueueNums: t.WriteQueues}
+		queues := protocol.QueueData{
+			BrokerName:     n.Group,
+			Perm:           t.Perm,
+			ReadQueueNums:  t.ReadQueues,
+			WriteQueueNums: t.WriteQueues,
+		}
 		route := protocol.TopicRouteData{BrokerDatas: []protocol.BrokerData{member}, QueueDatas: []protocol.QueueData{queues}}
 		layout, selector := n.Inspector.FixedLayout(h.Topic)
-		return &remoting.Command{Ext: protocol.Fields{}.Set(topicattr.LayoutField, layout).Set(topicattr.SelectorField, selector), Body: route.Encode()}
+		return &remoting.Command{
+			Ext:  protocol.Fields{}.Set(topicattr.LayoutField, layout).Set(topicattr.SelectorField, selector),
+			Body: route.Encode(),
+		}
 	}
 	return &remoting.Command{Code: protocol.RequestCodeNotSupported, Remark: "only routes are known here"}
 }

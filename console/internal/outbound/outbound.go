@@ -23,13 +23,16 @@ type transport func(ctx context.Context, address string) (net.Conn, error)
 // RoundTrip dials with the context of req. That of net/http outlives the request, so that another one could use the
 // connection, and a dial to a silent host would go on for minutes.
 func (dial transport) RoundTrip(req *http.Request) (*http.Response, error) {
-	one := &http.Transport{DisableKeepAlives: true, DialContext: func(_ context.Context, _, address string) (net.Conn, error) {
-		if dial == nil {
-			return machine.Dial(req.Context(), address)
-		}
-		conn, err := dial(req.Context(), address)
-		return conn, classify(err)
-	}}
+	one := &http.Transport{
+		DisableKeepAlives: true,
+		DialContext: func(_ context.Context, _, address string) (net.Conn, error) {
+			if dial == nil {
+				return machine.Dial(req.Context(), address)
+			}
+			conn, err := dial(req.Context(), address)
+			return conn, classify(err)
+		},
+	}
 	resp, err := one.RoundTrip(req)
 	if cause := context.Cause(req.Context()); err != nil && cause != nil {
 		return nil, cause // whichever noticed it first, the dial or net/http

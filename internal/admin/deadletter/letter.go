@@ -23,9 +23,20 @@ const (
 // View is a dead letter that came from a queue.
 func View(q client.Queue, m *message.Message) Letter {
 	p := msgformat.Properties(m.Properties)
-	l := Letter{ID: p[message.PropertyUniqueKey], Topic: origin(p), Tag: p[message.PropertyTags], Keys: p[message.PropertyKeys],
-		Sent: time.UnixMilli(m.BornTimestamp), Died: time.UnixMilli(m.StoreTimestamp), Attempts: m.ReconsumeTimes,
-		Broker: q.Broker, Queue: q.ID, Offset: int64(m.QueueOffset), Properties: p, Flag: m.Flag}
+	l := Letter{
+		ID:         p[message.PropertyUniqueKey],
+		Topic:      origin(p),
+		Tag:        p[message.PropertyTags],
+		Keys:       p[message.PropertyKeys],
+		Sent:       time.UnixMilli(m.BornTimestamp),
+		Died:       time.UnixMilli(m.StoreTimestamp),
+		Attempts:   m.ReconsumeTimes,
+		Broker:     q.Broker,
+		Queue:      q.ID,
+		Offset:     int64(m.QueueOffset),
+		Properties: p,
+		Flag:       m.Flag,
+	}
 	if year := l.Sent.Year(); year < 0 || year > 9999 { // the producer states this time, and JSON could not encode it
 		l.Sent = time.UnixMilli(0)
 	}

@@ -86,8 +86,13 @@ func (s *Resender) Run(ctx context.Context, show func(*Letter) error) error {
 
 func (s *Resender) start() {
 	s.started, s.looking = time.Now().Format(time.RFC3339Nano), wait.NewLock()
-	s.producer = s.Reader.Client.NewProducer(client.ProducerOptions{Group: view.ProducerGroup, RetryFor: resendFor, RetryWaitMax: time.Second,
-		CompressAbove: compressAbove, NoAutoCreate: s.ToTopic})
+	s.producer = s.Reader.Client.NewProducer(client.ProducerOptions{
+		Group:         view.ProducerGroup,
+		RetryFor:      resendFor,
+		RetryWaitMax:  time.Second,
+		CompressAbove: compressAbove,
+		NoAutoCreate:  s.ToTopic,
+	})
 }
 
 // Redeliver sends m, a message of an ordinary topic in a broker group, to the consumer group of r as a dead letter is
@@ -269,7 +274,13 @@ var ours = []string{
 // message builds the message that resends a dead letter, with its body, key, tag, id and all application properties.
 func (s *Resender) message(f *Found) (*client.Message, error) {
 	p := message.ParseProperties(f.Message.Properties)
-	m := &client.Message{Topic: message.RetryTopic(s.Reader.Group), Body: f.Message.Body, Flag: f.Message.Flag, Properties: p, UniqueID: f.ID}
+	m := &client.Message{
+		Topic:      message.RetryTopic(s.Reader.Group),
+		Body:       f.Message.Body,
+		Flag:       f.Message.Flag,
+		Properties: p,
+		UniqueID:   f.ID,
+	}
 	poppedFrom := p[message.PropertyDLQOriginTopic]
 	for _, name := range ours {
 		delete(p, name)

@@ -23,8 +23,13 @@ const pullMessages = 32
 // Pull returns the messages from an offset on, and the offset at which to go on. It does not wait for new messages.
 func (r Reader) Pull(ctx context.Context, queue string, from offset.Queue) (messages []*message.Message, next offset.Queue, err error) {
 	resp, err := r.Leader.Invoke(ctx, protocol.CodePullMessage, &protocol.PullMessageHeader{
-		ConsumerGroup: message.ToolsConsumerGroup, Topic: queue, QueueOffset: int64(from), MaxMsgNums: pullMessages,
-		SysFlag: protocol.PullSubscription, Subscription: "*", ExpressionType: "TAG",
+		ConsumerGroup:  message.ToolsConsumerGroup,
+		Topic:          queue,
+		QueueOffset:    int64(from),
+		MaxMsgNums:     pullMessages,
+		SysFlag:        protocol.PullSubscription,
+		Subscription:   "*",
+		ExpressionType: "TAG",
 	}, nil)
 	isEmpty := client.IsCode(err, protocol.PullNotFound) || client.IsCode(err, protocol.PullRetryImmediately) || client.IsCode(err, protocol.PullOffsetMoved)
 	if err != nil && !isEmpty {

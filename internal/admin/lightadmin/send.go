@@ -30,7 +30,11 @@ func HomeQueue(ctx context.Context, c *client.Client, parent, liteTopic string) 
 		attempt++
 		if len(route.Brokers) > 0 {
 			leader := admin.RegisteredLeader(c, "", route.Brokers[attempt%len(route.Brokers)].Name)
-			header := admin.WithField{Header: &protocol.TopicHeader{Topic: parent}, Key: placement.FieldBrokerGroups, Value: strconv.Itoa(len(route.Brokers))}
+			header := admin.WithField{
+				Header: &protocol.TopicHeader{Topic: parent},
+				Key:    placement.FieldBrokerGroups,
+				Value:  strconv.Itoa(len(route.Brokers)),
+			}
 			if _, err := leader.Invoke(ctx, placement.CodeFixLayout, header, nil); err != nil {
 				return err
 			}

@@ -37,8 +37,13 @@ func Find(ctx context.Context, sources []Source, key, topic string) (Result, err
 	matches = distinct(matches)
 	r := Result{More: len(matches) > MessagesMax}
 	for _, m := range matches[max(0, len(matches)-MessagesMax):] {
-		q := Query{Key: m.Origin.ID, ID: m.Origin.ID, Topic: m.Origin.Topic, Archive: true,
-			Since: max(0, min(m.Origin.Sent.UnixMilli(), m.Time.UnixMilli())-clockSkewMax.Milliseconds())}
+		q := Query{
+			Key:     m.Origin.ID,
+			ID:      m.Origin.ID,
+			Topic:   m.Origin.Topic,
+			Archive: true,
+			Since:   max(0, min(m.Origin.Sent.UnixMilli(), m.Time.UnixMilli())-clockSkewMax.Milliseconds()),
+		}
 		if keys := strings.Fields(m.Origin.Keys); m.OffsetID == q.ID && len(keys) > 0 {
 			q.Key = keys[0] // without a unique id, only its keys are indexed
 		}

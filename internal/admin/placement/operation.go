@@ -109,7 +109,14 @@ func (op *Operation) Drive(ctx context.Context, c Cluster, report, overdue func(
 		patience = unlimited
 	}
 	if op.Group != "" {
-		r := &Retirer{Cluster: c, Group: op.Group, Force: op.Force, DiscardHistory: op.DiscardHistory, Patience: patience, Report: report}
+		r := &Retirer{
+			Cluster:        c,
+			Group:          op.Group,
+			Force:          op.Force,
+			DiscardHistory: op.DiscardHistory,
+			Patience:       patience,
+			Report:         report,
+		}
 		run := r.start()
 		run.resume(op.Wait, record)
 		run.overdue, run.persists = overdue, func() bool { return op.Begun || run.state != Active }

@@ -40,7 +40,11 @@ func (c Cluster) checkOrder(ctx context.Context, change client.TopicChange, addr
 		var result admin.CheckResult
 		_ = admin.CheckChanges(ctx, admin.LeaderAt(c.Client, addr), admin.ChangeCheck{Topics: []protocol.TopicConfig{*t}}, &result)
 		if refusal := result.Refusals["Topic:"+change.Name]; strings.Contains(refusal, topicattr.RemarkOvertakes) {
-			return fmt.Errorf("topic %s: %w", change.Name, &client.ResponseError{Code: protocol.InvalidParameter, Remark: refusal, Addr: addr})
+			return fmt.Errorf("topic %s: %w", change.Name, &client.ResponseError{
+				Code:   protocol.InvalidParameter,
+				Remark: refusal,
+				Addr:   addr,
+			})
 		}
 	}
 	return nil

@@ -102,7 +102,11 @@ func (r *Resizer) Plan(ctx context.Context, target Target) (*Plan, error) {
 }
 
 func (r *Resizer) errOtherResize(rs *Resize) error {
-	return refuse("%s", RemarkOtherResize(Intent{Subject: Subject{Topic: r.Topic}, To: rs.To, Cancel: rs.Phase == Reverting}))
+	return refuse("%s", RemarkOtherResize(Intent{
+		Subject: Subject{Topic: r.Topic},
+		To:      rs.To,
+		Cancel:  rs.Phase == Reverting,
+	}))
 }
 
 // RemarkOtherResize says that the resize in progress, which is w, is in the way of another.

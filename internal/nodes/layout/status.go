@@ -83,8 +83,16 @@ func Describe(l *Layout, o *Observed) *Status {
 	}
 	for _, name := range l.nodeNames() {
 		n := l.Node(name)
-		ns := NodeStatus{Name: name, Host: n.Host, Zone: n.Zone, Admin: n.Admin, State: n.State, Up: o.isUp(name),
-			Groups: append([]string{}, l.groupsOn(name)...), Leads: []string{}}
+		ns := NodeStatus{
+			Name:   name,
+			Host:   n.Host,
+			Zone:   n.Zone,
+			Admin:  n.Admin,
+			State:  n.State,
+			Up:     o.isUp(name),
+			Groups: append([]string{}, l.groupsOn(name)...),
+			Leads:  []string{},
+		}
 		for _, group := range ns.Groups {
 			m := o.member(name, group)
 			if m.Term != 0 && m.Term == o.leader(l.Group(group)).Term {
@@ -151,7 +159,11 @@ func describeGroup(g *Group, o *Observed) GroupStatus {
 // describeWishes returns the operations of a broker group other than its moves.
 func (l *Layout) describeWishes(g *Group, o *Observed) (all []MoveStatus) {
 	if g.Creation != nil && !g.isCancelled() {
-		s := MoveStatus{Move: Move{Group: g.Name, To: strings.Join(g.founders(), ","), Phase: Queued}, Kind: Create, Waiting: "its members are starting"}
+		s := MoveStatus{
+			Move:    Move{Group: g.Name, To: strings.Join(g.founders(), ","), Phase: Queued},
+			Kind:    Create,
+			Waiting: "its members are starting",
+		}
 		for _, node := range g.founders() {
 			if g.Retired && !l.Has(node) && slices.Contains(draft{l}.substitute(g, o), node) {
 				s.Blocked, s.Waiting = true, fmt.Sprintf("node %s was removed, and no other can take its place; add a node, or cancel", node)

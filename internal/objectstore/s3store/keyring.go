@@ -137,7 +137,12 @@ func (r *keyring) IsExpired() bool { return true }
 
 func (r *keyring) Retrieve() (credentials.Value, error) {
 	k := r.current()
-	return credentials.Value{AccessKeyID: k.Access, SecretAccessKey: k.Secret, SessionToken: k.Token, SignerType: credentials.SignatureV4}, nil
+	return credentials.Value{
+		AccessKeyID:     k.Access,
+		SecretAccessKey: k.Secret,
+		SessionToken:    k.Token,
+		SignerType:      credentials.SignatureV4,
+	}, nil
 }
 
 func (r *keyring) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {

@@ -67,8 +67,13 @@ func New(o Options) (*Store, error) {
 		s.prefix = o.Prefix + "/"
 	}
 	s.SetKeys(o.Keys, o.Source)
-	s.transport = &transport{next: newHTTPTransport(o.RootCAs), stallTimeout: stallTimeout, provider: cmp.Or(o.Provider, providerOf(endpoint)),
-		keys: &s.keys, region: o.Region}
+	s.transport = &transport{
+		next:         newHTTPTransport(o.RootCAs),
+		stallTimeout: stallTimeout,
+		provider:     cmp.Or(o.Provider, providerOf(endpoint)),
+		keys:         &s.keys,
+		region:       o.Region,
+	}
 	s.client, err = minio.NewCore(endpoint.Host, &minio.Options{
 		Creds:        credentials.New(&s.keys),
 		Secure:       endpoint.Scheme == "https",

@@ -52,8 +52,12 @@ func FromWebIdentity(endpoint, role string, roots *x509.CertPool, loadToken func
 		if err != nil {
 			return Keys{}, err
 		}
-		keys, err := retrieve(&credentials.STSWebIdentity{Client: client, STSEndpoint: endpoint, RoleARN: role,
-			GetWebIDTokenExpiry: func() (*credentials.WebIdentityToken, error) { return &credentials.WebIdentityToken{Token: token}, nil }})
+		keys, err := retrieve(&credentials.STSWebIdentity{
+			Client:              client,
+			STSEndpoint:         endpoint,
+			RoleARN:             role,
+			GetWebIDTokenExpiry: func() (*credentials.WebIdentityToken, error) { return &credentials.WebIdentityToken{Token: token}, nil },
+		})
 		if err != nil {
 			err = fmt.Errorf("web identity at %s: %.300s", endpoint, redact(err.Error(), token))
 		}
@@ -79,5 +83,9 @@ func FromInstanceRole(endpoint string, roots *x509.CertPool) Source {
 // newSourceClient follows no redirect, which would pass a token to a server that the configuration does not name.
 func newSourceClient(t *http.Transport) *http.Client {
 	t.DisableKeepAlives = true
-	return &http.Client{Transport: t, Timeout: fetchTimeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	return &http.Client{
+		Transport:     t,
+		Timeout:       fetchTimeout,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
 }

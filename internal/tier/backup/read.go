@@ -36,7 +36,10 @@ func (h History) ReadChunk(ctx context.Context, c Chunk, read func(io.Reader) er
 
 // ReadSnapshot passes the snapshot of m to read, and returns its error. It holds one part in memory at a time.
 func (h History) ReadSnapshot(ctx context.Context, m *Manifest, read func(io.Reader) error) error {
-	parts := &partReader{count: m.Parts, get: func(part int) ([]byte, error) { return get(ctx, h.Store, h.partName(m, part)) }}
+	parts := &partReader{
+		count: m.Parts,
+		get:   func(part int) ([]byte, error) { return get(ctx, h.Store, h.partName(m, part)) },
+	}
 	err := decompress(parts, read)
 	if parts.err != nil {
 		return parts.err // the cause, whatever the layers above have made of it

@@ -42,10 +42,13 @@ func (h History) PutChunk(ctx context.Context, first offset.Index, starts bool, 
 // PutSnapshot uploads the snapshot of m, which write supplies, in parts of at most partBytes. It sets m.Parts.
 func (h History) PutSnapshot(ctx context.Context, m *Manifest, partBytes int, write func(io.Writer) error) error {
 	m.Parts = 0
-	parts := &partWriter{size: partBytes, put: func(payload []byte) error {
-		m.Parts++
-		return put(ctx, h.Store, h.partName(m, m.Parts-1), payload)
-	}}
+	parts := &partWriter{
+		size: partBytes,
+		put: func(payload []byte) error {
+			m.Parts++
+			return put(ctx, h.Store, h.partName(m, m.Parts-1), payload)
+		},
+	}
 	z, err := newEncoder(parts)
 	if err != nil {
 		return err

@@ -49,7 +49,13 @@ type Identity struct {
 // NewClient returns a client without connections. Its owner must close it.
 func (c *Cluster) NewClient(id Identity) *Client {
 	b := &Client{Identity: id, cluster: c}
-	o := remoting.ClientOptions{Dial: b.dial, Handler: id.Handler, Language: id.Language, Version: protocol.Version, Logger: c.Logger}
+	o := remoting.ClientOptions{
+		Dial:     b.dial,
+		Handler:  id.Handler,
+		Language: id.Language,
+		Version:  protocol.Version,
+		Logger:   c.Logger,
+	}
 	b.general, b.sends = remoting.NewClient(o), remoting.NewClient(o)
 	return b
 }

@@ -50,7 +50,12 @@ type Cluster struct {
 
 // NewCluster returns a Cluster without opening a connection. The caller must close it.
 func NewCluster(o Options) (*Cluster, error) {
-	lookups := client.Options{NameServers: o.NameServers, CurrentNameServers: o.CurrentNameServers, Dial: o.Dial, Logger: o.Logger}
+	lookups := client.Options{
+		NameServers:        o.NameServers,
+		CurrentNameServers: o.CurrentNameServers,
+		Dial:               o.Dial,
+		Logger:             o.Logger,
+	}
 	if len(o.NameServers) > 1 {
 		lookups.Timeout = nameServerTime
 	}
@@ -59,8 +64,11 @@ func NewCluster(o Options) (*Cluster, error) {
 		return nil, err
 	}
 	c := &Cluster{
-		Logger: o.Logger, Routes: Router{Client: nameServers}, Stopping: make(chan struct{}),
-		directory: newDirectory(nameServers, o.Members, o.MemberFailed), dial: o.Dial,
+		Logger:    o.Logger,
+		Routes:    Router{Client: nameServers},
+		Stopping:  make(chan struct{}),
+		directory: newDirectory(nameServers, o.Members, o.MemberFailed),
+		dial:      o.Dial,
 	}
 	if c.dial == nil {
 		c.dial = resolve.DialWithin(dialTimeout)

@@ -49,8 +49,13 @@ func (k *leaseKeeper) acknowledge(ctx context.Context, l lease, dead bool) error
 
 func (k *leaseKeeper) sendAck(ctx context.Context, l lease, dead bool) error {
 	h := protocol.AckMessageHeader{
-		ConsumerGroup: l.group, Topic: l.topic, QueueID: l.receipt.QueueID, Receipt: l.receipt.String(), Offset: l.receipt.QueueOffset, DeadLetter: dead,
-		LiteTopic: l.liteTopic,
+		ConsumerGroup: l.group,
+		Topic:         l.topic,
+		QueueID:       l.receipt.QueueID,
+		Receipt:       l.receipt.String(),
+		Offset:        l.receipt.QueueOffset,
+		DeadLetter:    dead,
+		LiteTopic:     l.liteTopic,
 	}
 	_, err := k.consumer.Brokers.InvokeIdempotent(ctx, l.receipt.BrokerName, brokers.Command(protocol.CodeAckMessage, &h, nil))
 	return leaseError(err)

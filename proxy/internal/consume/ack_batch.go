@@ -108,8 +108,14 @@ func bitSetsOf(leases []lease) (sets []protocol.BatchAck) {
 		l, r := &leases[i], &leases[i].receipt
 		if len(sets) == 0 || !fitsBitSet(&sets[len(sets)-1], r) {
 			sets = append(sets, protocol.BatchAck{
-				ConsumerGroup: l.group, Topic: l.topic, QueueID: r.QueueID, StartOffset: r.QueueOffset,
-				PopTime: r.PopTime, InvisibleTime: r.InvisibleTime, Mark: r.Mark, ReviveQueue: r.ReviveQueue,
+				ConsumerGroup: l.group,
+				Topic:         l.topic,
+				QueueID:       r.QueueID,
+				StartOffset:   r.QueueOffset,
+				PopTime:       r.PopTime,
+				InvisibleTime: r.InvisibleTime,
+				Mark:          r.Mark,
+				ReviveQueue:   r.ReviveQueue,
 			})
 		}
 		sets[len(sets)-1].Set(r.QueueOffset)

@@ -108,7 +108,10 @@ func (in *instance) identify(req *remoting.Command) *remoting.Command {
 		in.mu.Lock()
 		joined := join.at
 		in.mu.Unlock()
-		return brokers.WithFields(req, id, protocol.Field{Key: protocol.FieldJoined, Value: strconv.FormatInt(joined.UnixMilli(), 10)},
+		return brokers.WithFields(req, id, protocol.Field{
+			Key:   protocol.FieldJoined,
+			Value: strconv.FormatInt(joined.UnixMilli(), 10),
+		},
 			protocol.Field{Key: protocol.FieldJoinedAgo, Value: strconv.FormatInt(time.Since(joined).Milliseconds(), 10)})
 	case protocol.CodeAckMessage, protocol.CodeBatchAckMessage, protocol.CodeChangeMessageInvisibleTime, protocol.CodePollingInfo:
 		return brokers.WithFields(req, id)

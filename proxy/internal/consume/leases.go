@@ -74,8 +74,15 @@ type leaseChange struct {
 // changeLease changes the invisibility timeout of one message, and returns the receipt that is valid afterwards.
 func (k *leaseKeeper) changeLease(ctx context.Context, l lease, c leaseChange) (protocol.Receipt, error) {
 	h := protocol.ChangeInvisibleTimeHeader{
-		ConsumerGroup: l.group, Topic: l.topic, QueueID: l.receipt.QueueID, Receipt: l.receipt.String(), Offset: l.receipt.QueueOffset,
-		InvisibleTime: c.lasts.Milliseconds(), Renew: c.keeps, Suspend: c.suspend, LiteTopic: l.liteTopic,
+		ConsumerGroup: l.group,
+		Topic:         l.topic,
+		QueueID:       l.receipt.QueueID,
+		Receipt:       l.receipt.String(),
+		Offset:        l.receipt.QueueOffset,
+		InvisibleTime: c.lasts.Milliseconds(),
+		Renew:         c.keeps,
+		Suspend:       c.suspend,
+		LiteTopic:     l.liteTopic,
 	}
 	if !c.keeps {
 		h.NextPopTime = k.nextPopTime(l)

@@ -75,8 +75,14 @@ func (r *receive) forLiteTopics(names []string, named string) error {
 // litePop returns the request for lite topics that corresponds to h.
 func (r *receive) litePop(h *protocol.PopMessageHeader) *remoting.Command {
 	return brokers.Command(protocol.CodePopLiteMessage, &protocol.PopLiteMessageHeader{
-		ClientID: r.consumer.ID, ConsumerGroup: h.ConsumerGroup, Topic: h.Topic, MaxMsgNum: h.MaxMsgNums, InvisibleTime: h.InvisibleTime, PollTime: h.PollTime,
-		AttemptID: h.AttemptID, OnePerLiteTopic: h.OnePerMessageGroup,
+		ClientID:        r.consumer.ID,
+		ConsumerGroup:   h.ConsumerGroup,
+		Topic:           h.Topic,
+		MaxMsgNum:       h.MaxMsgNums,
+		InvisibleTime:   h.InvisibleTime,
+		PollTime:        h.PollTime,
+		AttemptID:       h.AttemptID,
+		OnePerLiteTopic: h.OnePerMessageGroup,
 	}, nil)
 }
 
@@ -97,8 +103,12 @@ func (r *receive) decodeLite(ctx context.Context, resp *remoting.Command) ([]rec
 	for i := range messages {
 		m := &messages[i]
 		name, _ := message.Property(m.Properties, convert.PropertyLiteTopic)
-		all[i] = r.delivered(m, lease{group: r.header.ConsumerGroup, topic: r.topic.Name, liteTopic: strings.Clone(name),
-			receipt: h.Receipt(r.broker, int64(m.QueueOffset))})
+		all[i] = r.delivered(m, lease{
+			group:     r.header.ConsumerGroup,
+			topic:     r.topic.Name,
+			liteTopic: strings.Clone(name),
+			receipt:   h.Receipt(r.broker, int64(m.QueueOffset)),
+		})
 	}
 	return markSuspects(all, resp), nil
 }

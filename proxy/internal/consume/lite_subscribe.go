@@ -74,8 +74,13 @@ func subscriptionOf(clientID string, req *pb.SyncLiteSubscriptionRequest) (chang
 	if err := checkConsumer(req.Group, req.Topic); err != nil {
 		return change, err
 	}
-	change = protocol.LiteSubscription{Action: liteActions[req.Action], ClientID: clientID, Group: req.Group.Name,
-		Topic: req.Topic.Name, LiteTopics: req.LiteTopicSet}
+	change = protocol.LiteSubscription{
+		Action:     liteActions[req.Action],
+		ClientID:   clientID,
+		Group:      req.Group.Name,
+		Topic:      req.Topic.Name,
+		LiteTopics: req.LiteTopicSet,
+	}
 	for _, name := range req.LiteTopicSet {
 		if err := convert.CheckLiteTopic(name); err != nil {
 			return change, err
@@ -290,7 +295,12 @@ func (c *liteConsumer) lost(ctx context.Context, parent, broker string, names []
 // any.
 func (c *liteConsumer) terminate(ctx context.Context, group string) {
 	c.mu.Lock()
-	change := protocol.LiteSubscription{Action: protocol.LiteCompleteRemove, ClientID: c.consumer.ID, Group: c.group, Topic: c.parent}
+	change := protocol.LiteSubscription{
+		Action:   protocol.LiteCompleteRemove,
+		ClientID: c.consumer.ID,
+		Group:    c.group,
+		Topic:    c.parent,
+	}
 	c.mu.Unlock()
 	if change.Topic == "" {
 		if group == "" || !c.consumer.readsLiteTopics(ctx, group) {

@@ -31,8 +31,12 @@ func (p *Service) UpdateOffset(ctx context.Context, req *pb.UpdateOffsetRequest)
 		return nil, convert.Refuse(pb.Code_ILLEGAL_OFFSET, "offset %d is outside of queue %d of topic %s, which has messages from %d to %d",
 			req.Offset, req.MessageQueue.Id, req.MessageQueue.Topic.Name, first, end)
 	}
-	h := protocol.UpdateConsumerOffsetHeader{ConsumerGroup: req.Group.Name, Topic: req.MessageQueue.Topic.Name,
-		QueueID: req.MessageQueue.Id, CommitOffset: req.Offset}
+	h := protocol.UpdateConsumerOffsetHeader{
+		ConsumerGroup: req.Group.Name,
+		Topic:         req.MessageQueue.Topic.Name,
+		QueueID:       req.MessageQueue.Id,
+		CommitOffset:  req.Offset,
+	}
 	_, err = p.queues.askQueue(ctx, req.MessageQueue, protocol.CodeUpdateConsumerOffset, &h)
 	return &pb.UpdateOffsetResponse{}, err
 }
@@ -42,7 +46,11 @@ func (p *Service) GetOffset(ctx context.Context, req *pb.GetOffsetRequest) (*pb.
 	if err := checkConsumer(req.Group, req.GetMessageQueue().GetTopic()); err != nil {
 		return nil, err
 	}
-	h := protocol.QueryConsumerOffsetHeader{ConsumerGroup: req.Group.Name, Topic: req.MessageQueue.Topic.Name, QueueID: req.MessageQueue.Id}
+	h := protocol.QueryConsumerOffsetHeader{
+		ConsumerGroup: req.Group.Name,
+		Topic:         req.MessageQueue.Topic.Name,
+		QueueID:       req.MessageQueue.Id,
+	}
 	at, err := p.queues.queueOffset(ctx, req.MessageQueue, protocol.CodeQueryConsumerOffset, &h)
 	if client.IsCode(err, protocol.QueryNotFound) {
 		err = convert.Refuse(pb.Code_OFFSET_NOT_FOUND, "group %s has no offset in queue %d of topic %s", h.ConsumerGroup, h.QueueID, h.Topic)

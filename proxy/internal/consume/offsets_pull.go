@@ -34,8 +34,15 @@ func (p *Service) PullMessage(req *pb.PullMessageRequest, stream pb.MessagingSer
 		return writePulled(stream, convert.Refuse(pb.Code_ILLEGAL_OFFSET, "offset %d is negative", req.Offset), nil, first)
 	}
 	h := protocol.PullMessageHeader{
-		ConsumerGroup: req.Group.Name, Topic: q.Topic.Name, QueueID: q.Id, QueueOffset: req.Offset, MaxMsgNums: min(req.BatchSize, BatchMax),
-		SysFlag: protocol.PullSubscription | protocol.PullSuspend, SuspendTimeoutMillis: poll.Milliseconds(), Subscription: expression, ExpressionType: kind,
+		ConsumerGroup:        req.Group.Name,
+		Topic:                q.Topic.Name,
+		QueueID:              q.Id,
+		QueueOffset:          req.Offset,
+		MaxMsgNums:           min(req.BatchSize, BatchMax),
+		SysFlag:              protocol.PullSubscription | protocol.PullSuspend,
+		SuspendTimeoutMillis: poll.Milliseconds(),
+		Subscription:         expression,
+		ExpressionType:       kind,
 	}
 	return p.queues.pull(ctx, q, &h, stream)
 }

@@ -95,7 +95,9 @@ var defaultDelays, _ = message.ParseDelayLevels(message.DefaultDelayLevels)
 // Exponential returns the strategy of a retry policy whose delays grow from initial to most.
 func Exponential(initial, most time.Duration, multiplier float32) *pb.RetryPolicy_ExponentialBackoff {
 	return &pb.RetryPolicy_ExponentialBackoff{ExponentialBackoff: &pb.ExponentialBackoff{
-		Initial: durationpb.New(initial), Max: durationpb.New(most), Multiplier: multiplier,
+		Initial:    durationpb.New(initial),
+		Max:        durationpb.New(most),
+		Multiplier: multiplier,
 	}}
 }
 

@@ -152,7 +152,12 @@ func (r *receive) notification(ctx context.Context) <-chan singleflight.Result {
 func (r *receive) awaitMessage(ctx context.Context) (bool, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), PollMax+brokers.RequestTimeout)
 	defer cancel()
-	h := protocol.NotificationHeader{ConsumerGroup: r.header.ConsumerGroup, Topic: r.header.Topic, QueueID: protocol.AnyQueue, PollTime: PollMax.Milliseconds()}
+	h := protocol.NotificationHeader{
+		ConsumerGroup: r.header.ConsumerGroup,
+		Topic:         r.header.Topic,
+		QueueID:       protocol.AnyQueue,
+		PollTime:      PollMax.Milliseconds(),
+	}
 	if r.lite {
 		h.LiteConsumer, h.ClientID = true, r.consumer.ID
 	} else { // messages that wait for other filters must not end the wait

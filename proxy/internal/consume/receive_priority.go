@@ -73,8 +73,11 @@ func floorField(floor int32) protocol.Fields {
 func (r *receive) askNextPriorities(ctx context.Context) map[string]int32 {
 	cluster := r.consumer.Cluster
 	h := protocol.NotificationHeader{
-		ConsumerGroup: r.header.ConsumerGroup, Topic: r.header.Topic, QueueID: protocol.AnyQueue, ExpressionType: r.header.ExpressionType,
-		Expression: r.header.Expression,
+		ConsumerGroup:  r.header.ConsumerGroup,
+		Topic:          r.header.Topic,
+		QueueID:        protocol.AnyQueue,
+		ExpressionType: r.header.ExpressionType,
+		Expression:     r.header.Expression,
 	}
 	answers, awaited := make(chan nextPriority, 1+len(r.others)), 0
 	for _, broker := range append([]string{r.broker}, r.others...) {

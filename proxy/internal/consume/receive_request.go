@@ -75,9 +75,16 @@ func newReceive(ctx context.Context, req *pb.ReceiveMessageRequest) (*receive, e
 	var poll time.Duration
 	poll, r.answerBy = pollTime(ctx, cmp.Or(req.LongPollingTimeout, r.consumer.Registration.PollTimeout()))
 	r.header = protocol.PopMessageHeader{
-		ConsumerGroup: req.Group.Name, Topic: r.topic.Name, QueueID: protocol.AnyQueue, MaxMsgNums: min(req.BatchSize, BatchMax),
-		InvisibleTime: lease.Milliseconds(), PollTime: poll.Milliseconds(), InitMode: protocol.InitFromLast,
-		ExpressionType: kind, Expression: expression, AttemptID: req.GetAttemptId(),
+		ConsumerGroup:  req.Group.Name,
+		Topic:          r.topic.Name,
+		QueueID:        protocol.AnyQueue,
+		MaxMsgNums:     min(req.BatchSize, BatchMax),
+		InvisibleTime:  lease.Milliseconds(),
+		PollTime:       poll.Milliseconds(),
+		InitMode:       protocol.InitFromLast,
+		ExpressionType: kind,
+		Expression:     expression,
+		AttemptID:      req.GetAttemptId(),
 		// A push consumer processes the messages of an answer concurrently, so its order rests on this.
 		OnePerMessageGroup: req.AutoRenew,
 	}
@@ -95,9 +102,17 @@ func (r *receive) forPush(ctx context.Context, req *pb.ReceiveMessageRequest, le
 	s, queue := r.consumer, req.MessageQueue
 	group := s.Cluster.Groups.Of(ctx, req.Group.Name)
 	r.push = &pushAnswer{
-		assignment: assignment{r.topic.Name, queue.GetBroker().GetName(), queue.Id}, attempt: req.GetAttemptId(), connection: session.ConnectionOf(ctx),
-		consumer: s, piecemeal: s.keepsPartialAnswers(), brokerGroups: brokerGroups, group: req.Group.Name, retries: group.RetryMaxTimes,
-		listeners: topicattr.Listeners(group.Attributes), free: req.BatchSize, wanted: int(min(req.BatchSize, PrefetchMax)),
+		assignment:   assignment{r.topic.Name, queue.GetBroker().GetName(), queue.Id},
+		attempt:      req.GetAttemptId(),
+		connection:   session.ConnectionOf(ctx),
+		consumer:     s,
+		piecemeal:    s.keepsPartialAnswers(),
+		brokerGroups: brokerGroups,
+		group:        req.Group.Name,
+		retries:      group.RetryMaxTimes,
+		listeners:    topicattr.Listeners(group.Attributes),
+		free:         req.BatchSize,
+		wanted:       int(min(req.BatchSize, PrefetchMax)),
 	}
 	if r.push.listeners == 0 && s.isNode(nil) { // it starts every message in its cache
 		r.push.listeners = heldMax

@@ -104,9 +104,15 @@ func (r *receive) lookAtOtherTopics(ctx context.Context) (found bool, changed <-
 			found = true
 		case !t.hasMessage && !t.isWatched:
 			t.isWatched = true
-			other := receive{consumer: r.consumer, header: protocol.PopMessageHeader{
-				ConsumerGroup: r.header.ConsumerGroup, Topic: name, ExpressionType: t.filterType, Expression: t.filter,
-			}}
+			other := receive{
+				consumer: r.consumer,
+				header: protocol.PopMessageHeader{
+					ConsumerGroup:  r.header.ConsumerGroup,
+					Topic:          name,
+					ExpressionType: t.filterType,
+					Expression:     t.filter,
+				},
+			}
 			r.consumer.Cluster.Serving.Go(func() { o.watched(t, other.watch(context.WithoutCancel(ctx))) })
 		}
 	}

@@ -22,7 +22,12 @@ type Service struct {
 
 // New returns the service of a proxy.
 func New(cluster *brokers.Cluster, replies *memory.Budget) *Service {
-	return &Service{cluster: cluster, replies: replies, queues: queueReader{routes: &cluster.Routes}, listeners: newSeenListeners()}
+	return &Service{
+		cluster:   cluster,
+		replies:   replies,
+		queues:    queueReader{routes: &cluster.Routes},
+		listeners: newSeenListeners(),
+	}
 }
 
 // consumer is the part of a session that receives messages.

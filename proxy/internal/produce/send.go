@@ -110,7 +110,11 @@ func (p *Service) send(ctx context.Context, s *session.Session, route *client.Ro
 	if err := stored.Decode(resp.Ext); err != nil {
 		return nil, err
 	}
-	entry := &pb.SendResultEntry{Status: convert.StatusOf(nil), MessageId: m.SystemProperties.MessageId, Offset: stored.QueueOffset}
+	entry := &pb.SendResultEntry{
+		Status:    convert.StatusOf(nil),
+		MessageId: m.SystemProperties.MessageId,
+		Offset:    stored.QueueOffset,
+	}
 	if code := convert.AnswerCode(resp.Code); code != pb.Code_OK {
 		entry.Status = &pb.Status{Code: code, Message: code.String()}
 	}
@@ -168,9 +172,13 @@ func (p *Service) store(ctx context.Context, s *session.Session, route *client.R
 func sendHeader(m *pb.Message) protocol.SendMessageHeader {
 	system, topic := m.SystemProperties, m.Topic.Name
 	h := protocol.SendMessageHeader{
-		ProducerGroup: topic, // the group of a producer of RocketMQ 5 is its topic
-		Topic:         topic, DefaultTopic: message.AutoCreateKey, DefaultTopicQueueNums: brokers.TopicQueuesMax,
-		BornTimestamp: time.Now().UnixMilli(), Properties: storedProperties(m), MaxReconsumeTimes: -1,
+		ProducerGroup:         topic, // the group of a producer of RocketMQ 5 is its topic
+		Topic:                 topic,
+		DefaultTopic:          message.AutoCreateKey,
+		DefaultTopicQueueNums: brokers.TopicQueuesMax,
+		BornTimestamp:         time.Now().UnixMilli(),
+		Properties:            storedProperties(m),
+		MaxReconsumeTimes:     -1,
 	}
 	if born := system.BornTimestamp; born.IsValid() {
 		h.BornTimestamp = born.AsTime().UnixMilli()

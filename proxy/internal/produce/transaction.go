@@ -32,8 +32,13 @@ func (p *Service) EndTransaction(ctx context.Context, req *pb.EndTransactionRequ
 		return nil, err
 	}
 	end := protocol.EndTransactionHeader{
-		Topic: req.Topic.Name, ProducerGroup: req.Topic.Name, HalfOffset: h.Offset, Position: h.Position,
-		FromCheck: req.GetSource() == pb.TransactionSource_SOURCE_SERVER_CHECK, MsgID: req.GetMessageId(), TransactionID: req.GetMessageId(),
+		Topic:         req.Topic.Name,
+		ProducerGroup: req.Topic.Name,
+		HalfOffset:    h.Offset,
+		Position:      h.Position,
+		FromCheck:     req.GetSource() == pb.TransactionSource_SOURCE_SERVER_CHECK,
+		MsgID:         req.GetMessageId(),
+		TransactionID: req.GetMessageId(),
 	}
 	switch req.GetResolution() {
 	case pb.TransactionResolution_COMMIT:

@@ -167,7 +167,12 @@ func (t *telemetryRelay) consumeDirectly(r *remoting.Request) {
 			r.ReplyCode(protocol.ConsumeMsgTimeout, "the client did not answer: not every client of RocketMQ 5 can consume a message on demand")
 			return
 		}
-		result := consumed{AutoCommit: true, Result: "CR_SUCCESS", Remark: c.GetStatus().GetMessage(), SpentTime: time.Since(began).Milliseconds()}
+		result := consumed{
+			AutoCommit: true,
+			Result:     "CR_SUCCESS",
+			Remark:     c.GetStatus().GetMessage(),
+			SpentTime:  time.Since(began).Milliseconds(),
+		}
 		if code := c.GetStatus().GetCode(); code != pb.Code_OK {
 			result.Result, result.Remark = "CR_LATER", code.String()+" "+result.Remark
 		}

@@ -76,8 +76,12 @@ func (g *registration) PollTimeout() *durationpb.Duration {
 }
 
 func consumerData(group string, is pb.ClientType) *protocol.ConsumerData {
-	consumer := &protocol.ConsumerData{GroupName: group, ConsumeFromWhere: "CONSUME_FROM_LAST_OFFSET", MessageModel: "CLUSTERING",
-		ConsumeType: "CONSUME_PASSIVELY"}
+	consumer := &protocol.ConsumerData{
+		GroupName:        group,
+		ConsumeFromWhere: "CONSUME_FROM_LAST_OFFSET",
+		MessageModel:     "CLUSTERING",
+		ConsumeType:      "CONSUME_PASSIVELY",
+	}
 	if is == pb.ClientType_SIMPLE_CONSUMER || is == pb.ClientType_LITE_SIMPLE_CONSUMER {
 		// Unlike other active consumers it cannot choose its offsets. With the second value, brokers fix its start at this
 		// heartbeat.
@@ -87,8 +91,12 @@ func consumerData(group string, is pb.ClientType) *protocol.ConsumerData {
 }
 
 func subscriptionData(entry *pb.SubscriptionEntry) protocol.SubscriptionData {
-	data := protocol.SubscriptionData{Topic: entry.Topic.Name, SubString: entry.GetExpression().GetExpression(),
-		ExpressionType: "TAG", SubVersion: time.Now().UnixMilli()}
+	data := protocol.SubscriptionData{
+		Topic:          entry.Topic.Name,
+		SubString:      entry.GetExpression().GetExpression(),
+		ExpressionType: "TAG",
+		SubVersion:     time.Now().UnixMilli(),
+	}
 	if entry.GetExpression().GetType() == pb.FilterType_SQL {
 		data.ExpressionType = "SQL92"
 	}

@@ -89,8 +89,13 @@ type Session struct {
 
 func (t *Table) newSession(ctx context.Context, id sessionID) *Session {
 	s := &Session{
-		Cluster: t.cluster, table: t, sessionID: id, came: time.Now(), version: brokers.Header(ctx, "x-mq-client-version"),
-		Language: protocol.LanguageOf(strings.ToUpper(brokers.Header(ctx, "x-mq-language"))), Left: make(chan struct{}),
+		Cluster:   t.cluster,
+		table:     t,
+		sessionID: id,
+		came:      time.Now(),
+		version:   brokers.Header(ctx, "x-mq-client-version"),
+		Language:  protocol.LanguageOf(strings.ToUpper(brokers.Header(ctx, "x-mq-language"))),
+		Left:      make(chan struct{}),
 	}
 	if from, ok := peer.FromContext(ctx); ok {
 		s.from = from.Addr
@@ -99,7 +104,10 @@ func (t *Table) newSession(ctx context.Context, id sessionID) *Session {
 	s.Registration.presence.publishes = map[string]bool{}
 	s.Consumer = t.options.NewConsumer(s)
 	s.Brokers = t.cluster.NewClient(brokers.Identity{
-		From: s.from, Language: s.Language, Handler: remoting.HandlerFunc(s.Telemetry.serve), Identify: s.Consumer.Identify,
+		From:     s.from,
+		Language: s.Language,
+		Handler:  remoting.HandlerFunc(s.Telemetry.serve),
+		Identify: s.Consumer.Identify,
 	})
 	return s
 }
@@ -220,7 +228,14 @@ type Table struct {
 func NewTable(cluster *brokers.Cluster, o Options) *Table {
 	idle, _ := simplelru.NewLRU(math.MaxInt, nil)
 	connected, _ := simplelru.NewLRU(math.MaxInt, nil)
-	return &Table{cluster: cluster, options: o, authenticator: newAuthenticator(cluster), byID: map[sessionID]*Session{}, idle: idle, connected: connected}
+	return &Table{
+		cluster:       cluster,
+		options:       o,
+		authenticator: newAuthenticator(cluster),
+		byID:          map[sessionID]*Session{},
+		idle:          idle,
+		connected:     connected,
+	}
 }
 
 // Of returns the session of the client that a request came from; a new client gets one. The caller must release it.

@@ -51,7 +51,8 @@ func (t *telemetryRelay) checkTransaction(r *remoting.Request) {
 	check := outgoing{broker: h.BrokerName, expires: time.Now().Add(questionTime)}
 	check.command = &pb.TelemetryCommand{Command: &pb.TelemetryCommand_RecoverOrphanedTransactionCommand{
 		RecoverOrphanedTransactionCommand: &pb.RecoverOrphanedTransactionCommand{
-			Message: convert.Delivery(&m), TransactionId: Half{h.BrokerName, h.HalfOffset, h.Position}.String(),
+			Message:       convert.Delivery(&m),
+			TransactionId: Half{h.BrokerName, h.HalfOffset, h.Position}.String(),
 		},
 	}}
 	check.done = func(written bool) {

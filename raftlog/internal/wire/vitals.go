@@ -47,6 +47,11 @@ func (n *Network) cutVitals(b []byte, l *link) (v *Vitals, rest []byte) {
 		return nil, b
 	}
 	s := scanner{src: b}
-	v = &Vitals{System: int64(s.uint64()), Wall: int64(s.uint64()), Agreed: int64(s.uint64()), Fsync: time.Duration(s.uint64())}
+	v = &Vitals{
+		System: int64(s.uint64()),
+		Wall:   int64(s.uint64()),
+		Agreed: int64(s.uint64()),
+		Fsync:  time.Duration(s.uint64()),
+	}
 	return v, s.src
 }

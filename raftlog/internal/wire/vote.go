@@ -63,9 +63,20 @@ func (t *Transport) voteCommand(l *link, kind frameKind, body []byte) (any, erro
 	}
 	switch kind {
 	case frameVote:
-		return &raft.RequestVoteRequest{RPCHeader: header, Term: v.Term, LastLogIndex: v.LastIndex, LastLogTerm: v.LastTerm, LeadershipTransfer: v.Transfer}, nil
+		return &raft.RequestVoteRequest{
+			RPCHeader:          header,
+			Term:               v.Term,
+			LastLogIndex:       v.LastIndex,
+			LastLogTerm:        v.LastTerm,
+			LeadershipTransfer: v.Transfer,
+		}, nil
 	case framePreVote:
-		return &raft.RequestPreVoteRequest{RPCHeader: header, Term: v.Term, LastLogIndex: v.LastIndex, LastLogTerm: v.LastTerm}, nil
+		return &raft.RequestPreVoteRequest{
+			RPCHeader:    header,
+			Term:         v.Term,
+			LastLogIndex: v.LastIndex,
+			LastLogTerm:  v.LastTerm,
+		}, nil
 	}
 	return nil, fmt.Errorf("%w: kind %d on a vote connection", errFrame, kind)
 }

@@ -142,7 +142,12 @@ func leaderName(server string) (string, error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	stream, err := js.CreateOrUpdateStream(ctx, jetstream.StreamConfig{Name: "bench", Subjects: []string{"bench.*"}, Storage: jetstream.FileStorage, Replicas: 3})
+	stream, err := js.CreateOrUpdateStream(ctx, jetstream.StreamConfig{
+		Name:     "bench",
+		Subjects: []string{"bench.*"},
+		Storage:  jetstream.FileStorage,
+		Replicas: 3,
+	})
 	if err != nil {
 		return "", err
 	}
@@ -220,12 +225,21 @@ func (l *load) connect(i, n int) (*connection, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &connection{load: l, nats: nc, inbox: nats.NewInbox() + ".", body: make([]byte, l.size), latencies: newHistogram()}
+	c := &connection{
+		load:      l,
+		nats:      nc,
+		inbox:     nats.NewInbox() + ".",
+		body:      make([]byte, l.size),
+		latencies: newHistogram(),
+	}
 	for j := range c.body {
 		c.body[j] = byte(rand.Uint32())
 	}
 	for lanes := i; lanes < l.inFlight; lanes += n {
-		c.lanes = append(c.lanes, lane{subject: fmt.Sprintf("bench.%d", lanes%subjects), reply: c.inbox + strconv.Itoa(len(c.lanes))})
+		c.lanes = append(c.lanes, lane{
+			subject: fmt.Sprintf("bench.%d", lanes%subjects),
+			reply:   c.inbox + strconv.Itoa(len(c.lanes)),
+		})
 	}
 	sub, err := nc.Subscribe(c.inbox+"*", c.answered)
 	if err == nil {

@@ -46,7 +46,12 @@ func (a *archive) add(name, text string, err error) {
 		return
 	}
 	text = a.clean(text)
-	a.err = a.tar.WriteHeader(&tar.Header{Name: path.Join(a.dir, name), Size: int64(len(text)), Mode: 0o600, ModTime: a.made})
+	a.err = a.tar.WriteHeader(&tar.Header{
+		Name:    path.Join(a.dir, name),
+		Size:    int64(len(text)),
+		Mode:    0o600,
+		ModTime: a.made,
+	})
 	if a.err == nil {
 		_, a.err = io.WriteString(a.tar, text)
 	}

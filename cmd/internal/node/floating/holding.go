@@ -43,8 +43,10 @@ func (m *Manager) settle(h *holding, owner string, v view) {
 	elsewhere := slices.ContainsFunc(v.holders(h.address), func(name string) bool { return name != m.o.Self })
 	heardRival := rivalAt > h.wonAt && now-rivalAt < rivalTicks
 	c := claim{
-		won: v.hasWon(m.o.Self, h.address), justWon: h.held && now-h.wonAt < timeoutTicks, owner: owner == m.o.Self,
-		rival: elsewhere || heardRival,
+		won:     v.hasWon(m.o.Self, h.address),
+		justWon: h.held && now-h.wonAt < timeoutTicks,
+		owner:   owner == m.o.Self,
+		rival:   elsewhere || heardRival,
 	}
 	wasHeld, hadWon, wasCutOff := h.held, h.won, h.cutOff
 	keepsWinning := hadWon && wasHeld && c.won

@@ -54,7 +54,14 @@ type subscriber struct {
 }
 
 func newPeers(o *Options) *peers {
-	return &peers{o: o, changed: wait.NewBell(), all: map[string]*peer{}, own: &state{}, connections: map[Connection]bool{}, subscribers: map[*subscriber]bool{}}
+	return &peers{
+		o:           o,
+		changed:     wait.NewBell(),
+		all:         map[string]*peer{},
+		own:         &state{},
+		connections: map[Connection]bool{},
+		subscribers: map[*subscriber]bool{},
+	}
 }
 
 // tick follows the list of nodes, and hangs up on the silent ones. A new connection does not inherit TCP's back-off.

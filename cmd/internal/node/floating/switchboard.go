@@ -79,8 +79,12 @@ func (s *service) offer(conn net.Conn) bool {
 
 func newSwitchboard(o *Options, ps *peers) *switchboard {
 	b := &switchboard{
-		o: o, peers: ps, held: map[netip.Addr]map[Connection]net.Conn{},
-		services: map[string]*service{}, sockets: map[uint16]*service{}, extra: map[netip.AddrPort]net.Listener{},
+		o:        o,
+		peers:    ps,
+		held:     map[netip.Addr]map[Connection]net.Conn{},
+		services: map[string]*service{},
+		sockets:  map[uint16]*service{},
+		extra:    map[netip.AddrPort]net.Listener{},
 	}
 	b.closed, b.cancel = context.WithCancel(context.Background())
 	return b

@@ -208,7 +208,13 @@ type description struct {
 
 func (n *Node) describe() description {
 	o := &n.options
-	d := description{Node: o.Name, Identity: *n.id.Load(), Started: n.started, Layout: n.layout(), Lineages: map[string]string{}}
+	d := description{
+		Node:     o.Name,
+		Identity: *n.id.Load(),
+		Started:  n.started,
+		Layout:   n.layout(),
+		Lineages: map[string]string{},
+	}
 	for _, g := range n.config().Groups(o.Name) {
 		if lineage, err := raftlog.StoredLineage(o.FS, path.Join(o.Dir, g.Name)); err != nil || lineage != "" { // damaged is not empty
 			d.Lineages[g.Name] = lineage

@@ -92,7 +92,13 @@ func (n *Node) planPromotion(ctx context.Context, c *config.Config, p restore.Pr
 		}
 		one.PromotedGroup = restore.PromotedGroup{Source: source, Node: one.member.Name, Restorable: restorable[source.Group]}
 		if one.Restored = restore.Finished(one.member); one.Restored == nil {
-			o := restore.Options{Store: n.standby.store, Archive: source.Archive, Member: one.member, SkipDamaged: p.SkipDamaged, At: p.At}
+			o := restore.Options{
+				Store:       n.standby.store,
+				Archive:     source.Archive,
+				Member:      one.member,
+				SkipDamaged: p.SkipDamaged,
+				At:          p.At,
+			}
 			if one.prepared, err = restore.Prepare(ctx, o); err != nil {
 				return nil, fmt.Errorf("%s: %w", source.Group, err)
 			}

@@ -221,7 +221,11 @@ func (s *surveyor) askNameServer(ctx context.Context, address string) {
 func (s *surveyor) registrations(ctx context.Context, address string) (groups map[string]protocol.GroupContacts) {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
-	client := remoting.NewClient(remoting.ClientOptions{Dial: s.node.options.Dial, Language: protocol.Java, Version: protocol.Version})
+	client := remoting.NewClient(remoting.ClientOptions{
+		Dial:     s.node.options.Dial,
+		Language: protocol.Java,
+		Version:  protocol.Version,
+	})
 	defer client.Close()
 	ext := protocol.Fields{}.Set(protocol.ContactsTicketsField, s.tickets()).Set(protocol.RegisterNodeField, s.node.options.Name)
 	if secret, _ := s.config.Namesrv.LoadSecret(); len(secret) > 0 { // the members report an error

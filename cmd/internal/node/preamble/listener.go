@@ -17,7 +17,13 @@ const (
 // Listen returns a listener that passes each connection of ln through read, on a goroutine of its own and with a read
 // deadline. If read fails, the connection is closed.
 func Listen(ln net.Listener, read func(net.Conn) (net.Conn, error)) net.Listener {
-	l := &listener{Listener: ln, read: read, ready: make(chan accepted), closed: make(chan struct{}), silent: make(chan struct{}, silentMax)}
+	l := &listener{
+		Listener: ln,
+		read:     read,
+		ready:    make(chan accepted),
+		closed:   make(chan struct{}),
+		silent:   make(chan struct{}, silentMax),
+	}
 	go l.accept()
 	return l
 }

@@ -37,8 +37,14 @@ func (o Options) edited() func() *config.Loaded {
 
 func newFounding(p *process, node string, edited func() *config.Loaded) *founding.Node {
 	return founding.New(founding.Options{
-		Name: node, FS: vfs.OS(), Dir: filepath.ToSlash(p.config.NodeDir(node)), Config: p.lastRead, Dial: p.dial(), Logger: p.logger.Named("node"),
-		WhileStopped: p.whileStopped, Edited: edited,
+		Name:         node,
+		FS:           vfs.OS(),
+		Dir:          filepath.ToSlash(p.config.NodeDir(node)),
+		Config:       p.lastRead,
+		Dial:         p.dial(),
+		Logger:       p.logger.Named("node"),
+		WhileStopped: p.whileStopped,
+		Edited:       edited,
 		Secret: func(group string) []byte {
 			var none []byte // the secret may be only on other machines
 			if p.config.Tier.Rehearsal {
@@ -51,7 +57,11 @@ func newFounding(p *process, node string, edited func() *config.Loaded) *foundin
 				for _, b := range ms.running() {
 					s, users := b.Status(), b.Inspector()
 					all = append(all, founding.Member{
-						CatalogStatus: s.Catalog, Group: s.Name, Fenced: s.Tier.State == "fenced", Serving: s.Serving, RequiresLogin: users != nil && users.RequiresLogin(),
+						CatalogStatus: s.Catalog,
+						Group:         s.Name,
+						Fenced:        s.Tier.State == "fenced",
+						Serving:       s.Serving,
+						RequiresLogin: users != nil && users.RequiresLogin(),
 					})
 				}
 			}

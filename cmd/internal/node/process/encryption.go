@@ -27,7 +27,11 @@ func (p *process) loadCertificates(node string) error {
 		return nil
 	}
 	logger := p.logger.Named("tls")
-	c, err := tlsport.Load(tlsport.Files{Certificate: t.CertFile, Key: t.KeyFile, CA: t.CAFile}, p.hostsOf(node), func(err error) {
+	c, err := tlsport.Load(tlsport.Files{
+		Certificate: t.CertFile,
+		Key:         t.KeyFile,
+		CA:          t.CAFile,
+	}, p.hostsOf(node), func(err error) {
 		if err != nil {
 			logger.Error("new certificate rejected; keeping the previous one", "error", err)
 			return

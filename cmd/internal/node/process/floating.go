@@ -52,8 +52,14 @@ func (p *process) openFloating(node string) error {
 func (f *floatingService) open(node string) error {
 	p, c := f.process, f.process.current()
 	o := floating.Options{
-		Self: node, Nodes: f.currentNodes, Health: f.health, Timeout: c.Floating.Timeout, Dial: p.dial(), DialRelay: p.dialForClients(),
-		OnMove: f.recordMove, Logger: p.logger.Named("floating"),
+		Self:      node,
+		Nodes:     f.currentNodes,
+		Health:    f.health,
+		Timeout:   c.Floating.Timeout,
+		Dial:      p.dial(),
+		DialRelay: p.dialForClients(),
+		OnMove:    f.recordMove,
+		Logger:    p.logger.Named("floating"),
 	}
 	if o.Dial == nil {
 		o.Dial = resolve.Dial
@@ -176,7 +182,11 @@ func (f *floatingService) recordMove(address netip.Addr, owner string) {
 func (f *floatingService) status() (all []console.FloatingAddress) {
 	if f != nil {
 		for _, s := range f.manager.Status() {
-			all = append(all, console.FloatingAddress{Address: s.Address.String(), Owner: s.Owner, Holders: append([]string{}, s.Holders...)})
+			all = append(all, console.FloatingAddress{
+				Address: s.Address.String(),
+				Owner:   s.Owner,
+				Holders: append([]string{}, s.Holders...),
+			})
 		}
 	}
 	return all

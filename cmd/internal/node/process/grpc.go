@@ -61,8 +61,16 @@ func (m *members) grpc(asked context.Context) ([]service, error) {
 // runProxy serves a gRPC port, and meanwhile exports rocketmq_proxy_up, whose absence the alerts for RocketMQ 5 report.
 // mode is local for a proxy within a broker, and cluster for a separate one. Source: ProxyMetricsManager.
 func (p *process) runProxy(ctx context.Context, served *proxy.Proxy, node, mode string) error {
-	up := prometheus.NewGauge(prometheus.GaugeOpts{Name: "rocketmq_proxy_up", Help: "1 while this process serves gRPC clients.",
-		ConstLabels: prometheus.Labels{"cluster": p.config.Cluster, "node_type": "proxy", "node_id": node, "proxy_mode": mode}})
+	up := prometheus.NewGauge(prometheus.GaugeOpts{
+		Name: "rocketmq_proxy_up",
+		Help: "1 while this process serves gRPC clients.",
+		ConstLabels: prometheus.Labels{
+			"cluster":    p.config.Cluster,
+			"node_type":  "proxy",
+			"node_id":    node,
+			"proxy_mode": mode,
+		},
+	})
 	up.Set(1)
 	if err := p.rocketMQMetrics.Register(up); err != nil {
 		return err
@@ -88,7 +96,14 @@ func (p *process) listenGRPC(address string) (net.Listener, error) {
 // proxyOptions are the settings of a port for the clients of RocketMQ 5. Brokers have the last word on what is too
 // large or too far ahead.
 func (p *process) proxyOptions(ln net.Listener) proxy.Options {
-	o := proxy.Options{Listener: ln, NameServers: p.config.Namesrv.Addrs, Dial: p.dialForClients(), Logger: p.logger, Metrics: p.metrics, Memory: p.memory}
+	o := proxy.Options{
+		Listener:    ln,
+		NameServers: p.config.Namesrv.Addrs,
+		Dial:        p.dialForClients(),
+		Logger:      p.logger,
+		Metrics:     p.metrics,
+		Memory:      p.memory,
+	}
 	o.OnLimit = func() { p.refusals.note(limitConnections) }
 	o.CurrentNameServers = func() []string { return p.lastRead().Namesrv.Addrs }
 	o.CurrentMessageBytesMax = func() (most int) {

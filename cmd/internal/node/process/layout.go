@@ -117,7 +117,12 @@ func (m *member) isMovingAway() bool {
 // cluster file and of an invitation. edited is founding.Options.Edited.
 func newAgent(p *process, node string, environ []string, edited func() *config.Loaded) (a *agent.Agent, closeClient func()) {
 	o := agent.Options{
-		Node: node, FS: vfs.OS(), Dir: filepath.ToSlash(p.config.NodeDir(node)), Cached: p.config.Layout(), Linger: p.config.Linger, Logger: p.logger.Named("layout"),
+		Node:   node,
+		FS:     vfs.OS(),
+		Dir:    filepath.ToSlash(p.config.NodeDir(node)),
+		Cached: p.config.Layout(),
+		Linger: p.config.Linger,
+		Logger: p.logger.Named("layout"),
 	}
 	var read *config.Loaded
 	var file *layout.Layout

@@ -61,7 +61,14 @@ func (in *instance) close() {
 
 // newMember makes and opens a member. If that fails, it returns the error together with a failed member.
 func newMember(p *process, node string, g *config.Broker, place placement) (*member, error) {
-	m := &member{process: p, node: node, group: g, restart: wait.NewBell(), pauses: make(chan *pause), stopped: make(chan struct{})}
+	m := &member{
+		process: p,
+		node:    node,
+		group:   g,
+		restart: wait.NewBell(),
+		pauses:  make(chan *pause),
+		stopped: make(chan struct{}),
+	}
 	m.removed, m.remove = context.WithCancel(context.Background())
 	m.setPlacement(place)
 	err := m.open()
@@ -136,7 +143,11 @@ func (m *member) open() (err error) {
 		p.founding.Attach(&o, m.raftPeers)
 	}
 	o.Logger, o.Metrics = p.logger.Named(g.Name), m.metrics()
-	o.RocketMQMetrics = withLabels(prometheus.Labels{"cluster": p.config.Cluster, "node_type": "broker", "node_id": g.Name}, p.rocketMQMetrics)
+	o.RocketMQMetrics = withLabels(prometheus.Labels{
+		"cluster":   p.config.Cluster,
+		"node_type": "broker",
+		"node_id":   g.Name,
+	}, p.rocketMQMetrics)
 	if in.broker, err = broker.New(o); err != nil {
 		return err
 	}
@@ -158,7 +169,11 @@ func (m *member) ports() []port {
 
 // metrics returns the registry of the member. Its metrics carry the same labels however many members a process has.
 func (m *member) metrics() prometheus.Registerer {
-	return withLabels(prometheus.Labels{"cluster": m.process.config.Cluster, "broker_group": m.group.Name, "node": m.node}, m.process.metrics)
+	return withLabels(prometheus.Labels{
+		"cluster":      m.process.config.Cluster,
+		"broker_group": m.group.Name,
+		"node":         m.node,
+	}, m.process.metrics)
 }
 
 // current returns the running instance, or nil and the reason why there is none.
@@ -222,8 +237,12 @@ func (m *member) Status() broker.Status {
 	}
 	g := m.group
 	return broker.Status{
-		Cluster: m.process.config.Cluster, Name: g.Name, Node: m.node, Address: g.Peer(m.node).Client, BrokerID: -1,
-		Raft: raftlog.Status{Group: g.Name, State: "stopped"},
+		Cluster:  m.process.config.Cluster,
+		Name:     g.Name,
+		Node:     m.node,
+		Address:  g.Peer(m.node).Client,
+		BrokerID: -1,
+		Raft:     raftlog.Status{Group: g.Name, State: "stopped"},
 	}
 }
 

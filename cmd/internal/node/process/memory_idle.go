@@ -35,7 +35,11 @@ func readHeapUse() heapUse {
 		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"},
 	}
 	metrics.Read(samples)
-	return heapUse{allocated: samples[0].Value.Uint64(), live: samples[1].Value.Uint64(), held: samples[2].Value.Uint64() + samples[3].Value.Uint64()}
+	return heapUse{
+		allocated: samples[0].Value.Uint64(),
+		live:      samples[1].Value.Uint64(),
+		held:      samples[2].Value.Uint64() + samples[3].Value.Uint64(),
+	}
 }
 
 // idleHeap decides when the heap is collected and its free pages are returned. That needs the heap to have grown by the

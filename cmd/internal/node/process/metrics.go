@@ -14,29 +14,44 @@ import (
 	"github.com/raftmq/raftmq/proxy"
 )
 
-var metricBuild = metric.Info{Name: "raftmq_build_info", Kind: metric.Gauge, Labels: []string{"version", "commit", "goversion"},
-	Help: "Always 1. The labels identify the binary."}
+var metricBuild = metric.Info{
+	Name:   "raftmq_build_info",
+	Kind:   metric.Gauge,
+	Labels: []string{"version", "commit", "goversion"},
+	Help:   "Always 1. The labels identify the binary.",
+}
 
-var metricMemberFailed = metric.Info{Name: "raftmq_member_failed", Kind: metric.Gauge, Help: "1 if this member has failed while its node continues with other broker groups. Its other metrics are then absent."}
+var metricMemberFailed = metric.Info{
+	Name: "raftmq_member_failed",
+	Kind: metric.Gauge,
+	Help: "1 if this member has failed while its node continues with other broker groups. Its other metrics are then absent.",
+}
 
 var metricHolders = metric.Info{
-	Name: "raftmq_floating_holders", Kind: metric.Gauge, Labels: []string{"address", "owner"},
-	Help: "Nodes that hold a floating address, among this node and those that it hears. Normally 1.",
+	Name:   "raftmq_floating_holders",
+	Kind:   metric.Gauge,
+	Labels: []string{"address", "owner"},
+	Help:   "Nodes that hold a floating address, among this node and those that it hears. Normally 1.",
 }
 
 var metricStandIn = metric.Info{
-	Name: "raftmq_floating_stand_in", Kind: metric.Gauge, Labels: []string{"address", "owner"},
-	Help: "1 if this node holds the floating address of another node.",
+	Name:   "raftmq_floating_stand_in",
+	Kind:   metric.Gauge,
+	Labels: []string{"address", "owner"},
+	Help:   "1 if this node holds the floating address of another node.",
 }
 
 var metricCertificateExpiry = metric.Info{
-	Name: "raftmq_certificate_expiry_timestamp_seconds", Kind: metric.Gauge,
+	Name: "raftmq_certificate_expiry_timestamp_seconds",
+	Kind: metric.Gauge,
 	Help: "Unix time at which the TLS certificate of this process expires. Absent without tls.cert_file.",
 }
 
 var metricTrustedExpiry = metric.Info{
-	Name: "raftmq_trusted_certificate_expiry_timestamp_seconds", Kind: metric.Gauge, Labels: []string{"role", "name"},
-	Help: "Unix time at which another TLS certificate in use expires. The role is ca, nameserver or client.",
+	Name:   "raftmq_trusted_certificate_expiry_timestamp_seconds",
+	Kind:   metric.Gauge,
+	Labels: []string{"role", "name"},
+	Help:   "Unix time at which another TLS certificate in use expires. The role is ca, nameserver or client.",
 }
 
 // Metrics are those of a serving process, besides the ones that Prometheus' library has for all Go programs.
@@ -52,7 +67,10 @@ func buildInfo() prometheus.Collector {
 }
 
 func failureGauge(m *member) prometheus.Collector {
-	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: metricMemberFailed.Name, Help: metricMemberFailed.Help}, func() float64 {
+	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: metricMemberFailed.Name,
+		Help: metricMemberFailed.Help,
+	}, func() float64 {
 		if m.failed() {
 			return 1
 		}
@@ -61,7 +79,10 @@ func failureGauge(m *member) prometheus.Collector {
 }
 
 func expiryGauge(c *tlsport.Certificates) prometheus.Collector {
-	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: metricCertificateExpiry.Name, Help: metricCertificateExpiry.Help}, func() float64 {
+	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: metricCertificateExpiry.Name,
+		Help: metricCertificateExpiry.Help,
+	}, func() float64 {
 		return float64(c.Expiry().Unix())
 	})
 }

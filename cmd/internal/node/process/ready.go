@@ -254,7 +254,11 @@ type probedRoutes struct {
 
 func (p *process) newProbe() *probe {
 	return &probe{
-		client:    remoting.NewClient(remoting.ClientOptions{Dial: p.dial(), Language: protocol.Java, Version: protocol.Version}),
+		client: remoting.NewClient(remoting.ClientOptions{
+			Dial:     p.dial(),
+			Language: protocol.Java,
+			Version:  protocol.Version,
+		}),
 		addresses: func() []string { return p.lastRead().Namesrv.Addrs },
 	}
 }
@@ -299,7 +303,10 @@ func (p *probe) ask(ctx context.Context, address string) probedRoutes {
 	var resp *remoting.Command
 	for _, topic := range []string{unknownTopic, message.SelfTestTopic} {
 		var err error
-		req := &remoting.Command{Code: protocol.CodeGetRouteInfoByTopic, Ext: (&protocol.RouteHeader{Topic: topic}).AppendFields(nil)}
+		req := &remoting.Command{
+			Code: protocol.CodeGetRouteInfoByTopic,
+			Ext:  (&protocol.RouteHeader{Topic: topic}).AppendFields(nil),
+		}
 		if resp, err = p.client.Invoke(ctx, address, req); err != nil {
 			return probedRoutes{address: address, down: true, err: err}
 		}

@@ -24,8 +24,10 @@ const (
 var limitNames = [...]string{"limits.connections", "limits.connections_per_host", "namesrv.connections_max", "LimitNOFILE"}
 
 var metricRefusedClients = metric.Info{
-	Name: "raftmq_refused_clients_total", Kind: metric.Counter, Labels: []string{"limit"},
-	Help: "Connections, and requests of new gRPC clients, that were refused because the process has reached a limit.",
+	Name:   "raftmq_refused_clients_total",
+	Kind:   metric.Counter,
+	Labels: []string{"limit"},
+	Help:   "Connections, and requests of new gRPC clients, that were refused because the process has reached a limit.",
 }
 
 // refusals counts the clients that each limit has kept out of any port of a process. The zero value is ready.

@@ -66,8 +66,10 @@ func (m *member) runUntilPaused(ctx context.Context, in *instance) (resume bool,
 }
 
 var metricRestorable = metric.Info{
-	Name: "raftmq_standby_restorable_timestamp_seconds", Kind: metric.Gauge, Labels: []string{"broker_group"},
-	Help: "On a standby node, the time up to which the bucket can restore a broker group; 0 if there is none or it is unknown.",
+	Name:   "raftmq_standby_restorable_timestamp_seconds",
+	Kind:   metric.Gauge,
+	Labels: []string{"broker_group"},
+	Help:   "On a standby node, the time up to which the bucket can restore a broker group; 0 if there is none or it is unknown.",
 }
 
 // standbyGauges exports founding.Node.Restorable.

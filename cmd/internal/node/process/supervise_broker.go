@@ -26,9 +26,12 @@ func SuperviseBroker(ctx context.Context, o Options, node string) error {
 		}
 	}
 	return supervise(ctx, supervisor{
-		env: o.Env, args: withoutFlag(o.Env.Args[1:], "--supervise"), logger: newLogger(c.Log, logOutput(o.Env)).Named("supervisor"),
-		stopTime: c.Linger + stopTimeout + 5*time.Second,
-		power:    power, adminAddress: func() string { return c.AdminAddress(node) },
+		env:          o.Env,
+		args:         withoutFlag(o.Env.Args[1:], "--supervise"),
+		logger:       newLogger(c.Log, logOutput(o.Env)).Named("supervisor"),
+		stopTime:     c.Linger + stopTimeout + 5*time.Second,
+		power:        power,
+		adminAddress: func() string { return c.AdminAddress(node) },
 		ports: func() []port {
 			if runtime.GOOS == "windows" {
 				return nil // os/exec cannot pass sockets to a child there, so the child opens them

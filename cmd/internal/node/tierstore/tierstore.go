@@ -46,7 +46,14 @@ func open(m machine.Simulated, c *config.Config) (objectstore.Store, error) {
 	if t.Directory != "" {
 		return dirstore.New(vfs.OS(), filepath.ToSlash(Location(c))), nil
 	}
-	o := s3store.Options{Endpoint: t.Endpoint, Region: t.Region, Bucket: t.Bucket, Prefix: prefix(c), Addressing: t.Addressing, Provider: t.Provider}
+	o := s3store.Options{
+		Endpoint:   t.Endpoint,
+		Region:     t.Region,
+		Bucket:     t.Bucket,
+		Prefix:     prefix(c),
+		Addressing: t.Addressing,
+		Provider:   t.Provider,
+	}
 	var err error
 	if o.RootCAs, err = loadRoots(t.CAFile); err != nil {
 		return nil, err

@@ -50,7 +50,14 @@ const lookEvery = time.Second
 // the files were read again: those that cannot be used, or whose certificate clients would refuse, do not take the
 // place of good ones.
 func Load(f Files, hosts []string, changed func(error)) (*Certificates, error) {
-	c := &Certificates{files: f, hosts: hosts, changed: changed, looked: time.Now(), stamps: stampsOf(f), shown: map[owner][]*x509.Certificate{}}
+	c := &Certificates{
+		files:   f,
+		hosts:   hosts,
+		changed: changed,
+		looked:  time.Now(),
+		stamps:  stampsOf(f),
+		shown:   map[owner][]*x509.Certificate{},
+	}
 	var err error
 	c.held, err = f.read()
 	return c, err
@@ -139,19 +146,31 @@ var errNoCertificate = errors.New("no certificate is configured")
 // certificate; protocols are offered by ALPN.
 func (c *Certificates) Server(client tls.ClientAuthType, protocols ...string) *tls.Config {
 	var newest atomic.Pointer[settings] // each connection keeps those that it began with
-	return &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
-		h := c.now()
-		if h.certificate == nil {
-			return nil, errNoCertificate
-		}
-		if s := newest.Load(); s != nil && s.of == h {
+	return &tls.Config{
+		MinVersion: tls.VersionTLS12,
+		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+			h := c.now()
+			if h.certificate == nil {
+				return nil, errNoCertificate
+			}
+			if s := newest.Load(); s != nil && s.of == h {
+				return s.config, nil
+			}
+			s := &settings{
+				of: h,
+				config: &tls.Config{
+					MinVersion:       tls.VersionTLS12,
+					Certificates:     []tls.Certificate{*h.certificate},
+					ClientAuth:       client,
+					ClientCAs:        h.authorities,
+					NextProtos:       protocols,
+					VerifyConnection: c.noteClient,
+				},
+			}
+			newest.Store(s)
 			return s.config, nil
-		}
-		s := &settings{of: h, config: &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{*h.certificate},
-			ClientAuth: client, ClientCAs: h.authorities, NextProtos: protocols, VerifyConnection: c.noteClient}}
-		newest.Store(s)
-		return s.config, nil
-	}}
+		},
+	}
 }
 
 // settings is a server's TLS configuration, with the file contents from which it was built.

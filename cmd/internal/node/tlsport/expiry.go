@@ -78,7 +78,11 @@ func (h held) authoritiesOf(chain []*x509.Certificate) []*x509.Certificate {
 	for _, ca := range chain[1:] {
 		intermediates.AddCert(ca)
 	}
-	o := x509.VerifyOptions{Roots: h.authorities, Intermediates: intermediates, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}
+	o := x509.VerifyOptions{
+		Roots:         h.authorities,
+		Intermediates: intermediates,
+		KeyUsages:     []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
+	}
 	verified, _ := chain[0].Verify(o)
 	if len(verified) == 0 { // a CA may have expired already
 		o.CurrentTime = chain[0].NotBefore.Add(clockLeeway)

@@ -31,20 +31,39 @@ const (
 var (
 	encryptedPEM      = form{what: "an encrypted PEM private key", toKey: decryptKey}
 	encryptedPKCS8    = form{what: "an encrypted PKCS#8 private key", toKey: decryptKey}
-	encryptedPKCS8DER = form{what: "an encrypted PKCS#8 private key in DER", toKey: "openssl pkcs8 -inform DER -in IN -out OUT"}
-	pkcs7PEM          = form{what: "a PKCS#7 bundle", toCertificates: "openssl pkcs7 -print_certs -in IN -out OUT"}
-	pkcs7DER          = form{what: "a PKCS#7 bundle in DER", toCertificates: "openssl pkcs7 -inform DER -print_certs -in IN -out OUT"}
-	pkcs12Store       = form{what: "a PKCS#12 store", toCertificates: "openssl pkcs12 -in IN -nokeys -out OUT",
-		toKey: "openssl pkcs12 -in IN -nocerts -nodes -out OUT"}
-	pkcs12Legacy = form{what: "a PKCS#12 store with RC2 encryption (leave out -legacy before OpenSSL 3)",
-		toCertificates: "openssl pkcs12 -legacy -in IN -nokeys -out OUT", toKey: "openssl pkcs12 -legacy -in IN -nocerts -nodes -out OUT"}
-	javaKeyStore   = form{what: "a Java key store (JKS or JCEKS)", toCertificates: "keytool -list -rfc -keystore IN >OUT", toKey: unpackKeyStore}
+	encryptedPKCS8DER = form{
+		what:  "an encrypted PKCS#8 private key in DER",
+		toKey: "openssl pkcs8 -inform DER -in IN -out OUT",
+	}
+	pkcs7PEM = form{what: "a PKCS#7 bundle", toCertificates: "openssl pkcs7 -print_certs -in IN -out OUT"}
+	pkcs7DER = form{
+		what:           "a PKCS#7 bundle in DER",
+		toCertificates: "openssl pkcs7 -inform DER -print_certs -in IN -out OUT",
+	}
+	pkcs12Store = form{
+		what:           "a PKCS#12 store",
+		toCertificates: "openssl pkcs12 -in IN -nokeys -out OUT",
+		toKey:          "openssl pkcs12 -in IN -nocerts -nodes -out OUT",
+	}
+	pkcs12Legacy = form{
+		what:           "a PKCS#12 store with RC2 encryption (leave out -legacy before OpenSSL 3)",
+		toCertificates: "openssl pkcs12 -legacy -in IN -nokeys -out OUT",
+		toKey:          "openssl pkcs12 -legacy -in IN -nocerts -nodes -out OUT",
+	}
+	javaKeyStore = form{
+		what:           "a Java key store (JKS or JCEKS)",
+		toCertificates: "keytool -list -rfc -keystore IN >OUT",
+		toKey:          unpackKeyStore,
+	}
 	signingRequest = form{what: "a certificate signing request (CSR)",
 		advice: "use the certificate that the CA issued for it, and the private key that it was made with"}
 	publicKey      = form{what: "a public key", advice: "TLS needs a certificate and its private key"}
 	openSSHKey     = form{what: "an OpenSSH private key", advice: "use the key that the certificate was issued for"}
 	revocationList = form{what: "a certificate revocation list (CRL)"}
-	damagedPEM     = form{what: "a PEM block that is truncated, indented or otherwise damaged", advice: "copy the file again"}
+	damagedPEM     = form{
+		what:   "a PEM block that is truncated, indented or otherwise damaged",
+		advice: "copy the file again",
+	}
 	noContent      = form{what: "nothing"}
 	unknownContent = form{what: "data in an unknown format", advice: "expected PEM or DER"}
 )

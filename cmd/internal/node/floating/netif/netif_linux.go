@@ -127,7 +127,11 @@ func (l *link) change(how func(netlink.Link, *netlink.Addr) error, address netip
 		return err
 	}
 	seconds := int(lifetime / time.Second)
-	return how(l.device, &netlink.Addr{IPNet: netlink.NewIPNet(address.AsSlice()), ValidLft: seconds, PreferedLft: seconds})
+	return how(l.device, &netlink.Addr{
+		IPNet:       netlink.NewIPNet(address.AsSlice()),
+		ValidLft:    seconds,
+		PreferedLft: seconds,
+	})
 }
 
 func (l *link) Add(address netip.Addr, lifetime time.Duration) error {
