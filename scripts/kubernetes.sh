@@ -6,10 +6,10 @@
 #   KEEP=1 scripts/kubernetes.sh STEP...   only these, and leave Kubernetes running for further ones; "down" ends it
 #   RECORD=1 scripts/kubernetes.sh         also write the output of the "console" blocks that it runs into the page
 #
-# DIST names a directory that "make packages" has filled, and OLD a program of release 0.9. Both are built otherwise. WORK is where logs and ledgers stay.
+# DIST names a directory that "make packages" has filled, and OLD a program of the last release. Both are built otherwise. WORK is where logs and ledgers stay.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
-cluster=$root/scripts/kubernetes/cluster.sh released=9c5492cf released_tag=stable outside_host=10.77.0.11
+cluster=$root/scripts/kubernetes/cluster.sh released=658f7616 released_tag=stable outside_host=10.77.0.11
 work=${WORK:-${TMPDIR:-/tmp}/raftmq-kubernetes}
 page=$root/docs/kubernetes.md dist=${DIST:-$work/dist} released_chart=$work/released/deploy/chart
 declare -A libraries=([Remoting]=$root/test/compat/java/target/5.5.0/lib [Grpc]=$root/test/compat/v5/target/java/lib)
