@@ -119,7 +119,6 @@ func TestAnIDThatTwoMessagesHaveGivesNeitherUp(t *testing.T) {
 func TestMessagesStayAwayFromNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScript(t)
-		const handle = "10 1000 60000 0 0 b 1 10"
 		ses := session.Of(s.client(t.Context()))
 		for _, c := range []struct {
 			language protocol.Language
@@ -136,8 +135,9 @@ func TestMessagesStayAwayFromNode(t *testing.T) {
 		} {
 			ses.Language = c.language
 			s.reconsumed = c.delivery - 1
+			handle := "10 1000 60000 0 0 b 1 10"
 			if c.delivery > 0 {
-				s.holding(t)
+				handle = s.holding(t)
 			}
 			if _, err := s.proxy.ChangeInvisibleDuration(s.client(t.Context()), &pb.ChangeInvisibleDurationRequest{
 				Group: groupG, Topic: topicT, ReceiptHandle: handle, InvisibleDuration: durationpb.New(c.asked)}); err != nil {

@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -94,32 +93,52 @@ func TestRenewalsBehindABalancerWithAConnectionForEachRequest(t *testing.T) {
 }
 
 // The break is between the client and a balancer, and the proxy that sent the answer sees nothing of it.
-func TestAnEmptyCacheShowsThatAnAnswerWasLost(t *testing.T) {
+func TestAnEmptyCacheOnlyStopsTheRenewals(t *testing.T) {
 	for _, tt := range []struct {
-		name          string
-		before, after int32 // batch sizes
-		isLost        bool
+		name, language string
+		assignments    int32
+		before, after  int32 // batch sizes
+		acknowledges   bool  // another message of the answer
+		isRenewed      bool
 	}{
-		{"the cache is empty", 1024, 1024, true},
-		{"its share for one of three assignments is empty", 340, 341, true},
-		{"it has the message", 1024, 1023, false},
-		{"it is half full", 1024, 512, false},
-		{"the client always asks for 32", 32, 32, false},
-		{"an earlier release has told it 256", 256, 256, false},
+		{"the cache is empty", "GO", 1, 1024, 1024, false, false},
+		{"its share for one of three assignments is empty", "GO", 3, 340, 341, false, false},
+		{"it had only one of three assignments at first", "GO", 3, 1024, 341, false, false},
+		{"its share for one of four assignments is empty", "GO", 4, 256, 256, false, false},
+		{"its share for one of 30 assignments is empty", "GO", 30, 34, 34, false, false},
+		{"Java names a new attempt after a break", "JAVA", 1, 1024, 1024, false, false},
+		{"it has the message", "GO", 1, 1024, 1023, false, true},
+		{"it is half full", "GO", 1, 1024, 512, false, true},
+		{"the room in one of 30 shares equals one of 31", "GO", 30, 33, 33, false, true},
+		{"the client always asks for 32", "GO", 1, 32, 32, false, true},
+		{"an earlier release has told it 256", "GO", 1, 256, 256, false, true},
+		{"an acknowledgement has proved the arrival", "GO", 1, 1024, 1024, true, true},
+		{"Python would have repeated its attempt", "PYTHON", 1, 1024, 1024, false, true},
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			c := &pushClient{script: newScript(t), language: "GO", connection: newConnection(), batch: tt.before}
-			for _, offsets := range [][]int64{nil, nil, {10}} {
-				c.receive(fmt.Sprint(offsets), 0, 0, offsets...)
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := &pushClient{script: newScript(t), language: tt.language, connection: newConnection(), batch: tt.before}
+				for i := range 2 * tt.assignments {
+					c.receive("empty", i%tt.assignments, 0)
+					c.reconnect()
+				}
+				handles := c.receive("first", 0, 0, 10, 11)
 				c.reconnect()
-			}
-			c.alive(t.Context(), 30*time.Second)
-			c.changed()
-			c.batch = tt.after
-			c.receive("next", 0, 0)
-			if (len(c.changed()) > 0) != tt.isLost {
-				t.Errorf("%s: given back is not %t", tt.name, tt.isLost)
-			}
+				if tt.acknowledges {
+					c.ack(handles[1])
+				}
+				c.alive(t.Context(), 30*time.Second)
+				c.changed()
+
+				c.batch = tt.after
+				c.receive("next", 0, 0)
+				if changes := c.changed(); len(changes) > 0 {
+					t.Errorf("given back without proof: %v", changes)
+				}
+				if got := c.renewedOffsets(); slices.Contains(got, 10) != tt.isRenewed {
+					t.Errorf("renewed %v", got)
+				}
+			})
 		})
 	}
 }

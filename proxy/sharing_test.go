@@ -226,6 +226,7 @@ func TestBrokersKnowWhetherAllInstancesAreFull(t *testing.T) {
 func TestAFullInstanceGetsNothingMoreAndIsReportedIfItFinishesNothing(t *testing.T) {
 	for _, ordered := range []bool{false, true} {
 		withTeam(t, ordered, func(int) (time.Duration, bool) { return time.Hour, true }, func(t *testing.T, w *team) {
+			w.setListeners(consume.DefaultListeners)
 			w.offer(100)
 			w.join(consume.DefaultListeners)
 			for after, want := range []int{0, 1, 1} {

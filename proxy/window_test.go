@@ -49,6 +49,39 @@ func TestAnInstanceWithLongJobsLeavesMostOfABacklog(t *testing.T) {
 	}
 }
 
+func TestAFullWindowIsProbedAfterTwiceAsLongEachTime(t *testing.T) {
+	withTeam(t, false, func(int) (time.Duration, bool) { return time.Hour, true }, func(t *testing.T, w *team) {
+		w.offer(100)
+		w.join(consume.DefaultListeners)
+		began := time.Now()
+		for probes := 3; probes < 9; probes++ {
+			pass(time.Until(began.Add(1500 * time.Millisecond << probes))) // halfway between two probes
+			if held := w.heldByFirst(); held != consume.DefaultListeners+probes {
+				t.Fatalf("after %v it holds %d messages, want %d probes", time.Since(began), held, probes)
+			}
+		}
+	})
+}
+
+func TestLongJobsDoNotStopAnInstanceWithIdleListeners(t *testing.T) {
+	work := func(job int) (time.Duration, bool) {
+		if job < consume.DefaultListeners {
+			return time.Hour, true
+		}
+		return 0, true
+	}
+	for _, ordered := range []bool{false, true} {
+		withTeam(t, ordered, work, func(_ *testing.T, w *team) {
+			w.join(64)
+			pass(5 * time.Second)
+			w.offer(consume.DefaultListeners)
+			pass(25 * time.Second)
+			w.offer(100)
+			w.startAll(3 * time.Second)
+		})
+	}
+}
+
 func TestFailingMessagesLetOthersThroughWhateverCameBefore(t *testing.T) {
 	for before, failing := range map[time.Duration]int{0: 100, 5 * time.Minute: 40} {
 		work := func(job int) (time.Duration, bool) {
@@ -126,8 +159,8 @@ func TestAPushConsumerWithoutRenewalsHasAWindow(t *testing.T) {
 			sendLite(t, app, fmt.Sprint(i), fmt.Sprint("m", i))
 			l.subscribe(fmt.Sprint(i))
 		}
-		if held := len(l.receive()) + len(l.receive()); held != consume.DefaultListeners {
-			t.Errorf("it holds %d messages, want %d", held, consume.DefaultListeners)
+		if held := len(l.receive()) + len(l.receive()); held != consume.DefaultListeners+1 {
+			t.Errorf("it holds %d messages, want %d and one probe", held, consume.DefaultListeners)
 		}
 		for began := time.Now(); time.Since(began) < 2*time.Minute; {
 			for _, m := range l.receive() {

@@ -112,6 +112,10 @@ func (c *Client) introduce(settings *pb.Settings, check func(*pb.RecoverOrphaned
 	answered := make(chan struct{})
 	once := sync.OnceFunc(func() { close(answered) })
 	c.running.Go(func() {
+		if settings.GetClientType() == pb.ClientType_PUSH_CONSUMER { // the SDKs ask for routes first, which shows that they start
+			topic := settings.GetSubscription().Subscriptions[0].Topic
+			_, _ = call(c.ctx, c.rpc.QueryRoute, &pb.QueryRouteRequest{Topic: topic, Endpoints: endpoints})
+		}
 		for again := true; again; again = pause(c.ctx, retryPause) {
 			c.listen(settings, once, check)
 		}

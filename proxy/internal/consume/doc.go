@@ -11,10 +11,11 @@
 // receive_rotation.go). That of a push consumer waits for room (receive_push.go, window.go), and its leases are renewed
 // (renewals.go, renew.go, suspects.go). Acknowledgements end leases, in batches (ack*.go, leases.go). broadcast.go
 // tells brokers which instance a request is from, and policy.go tells a client the settings of its consumer group.
+// assignments.go tracks the queues of a push consumer, and clients.go says how the stock clients differ.
 //
 // # Invariants
 //
-//  1. A push consumer holds at most its listeners plus what it has just finished.
+//  1. A push consumer holds at most its listeners plus what it has just finished, and the probes of a full window.
 //  2. A message is given back only if its consumer cannot have it, or has left its group. In doubt its lease runs out.
 //  3. No message waits long behind a long poll for another broker group or topic.
 //

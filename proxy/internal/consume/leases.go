@@ -40,12 +40,24 @@ const liteHandleMark = " lite="
 // group goes on at once, through whichever proxy the client says so.
 const lastAttemptMark = " last"
 
-// handle returns the text that the client quotes.
-func (l lease) handle() string {
+// deliveryMark precedes the number of the delivery in the handles of a push consumer for Node, so that every proxy can
+// tell its retry delay.
+const deliveryMark = " delivery="
+
+// handle returns the text that the client quotes, with marks after the receipt.
+func (l lease) handle(marks string) string {
 	if l.liteTopic == "" {
-		return l.receipt.String()
+		return l.receipt.String() + marks
 	}
-	return l.receipt.String() + liteHandleMark + l.liteTopic
+	return l.receipt.String() + marks + liteHandleMark + l.liteTopic
+}
+
+// deliveryOf returns the number after the deliveryMark of a handle, or 0 if it has none.
+func deliveryOf(handle string) int {
+	_, rest, _ := strings.Cut(handle, deliveryMark)
+	number, _, _ := strings.Cut(rest, " ")
+	delivery, _ := strconv.Atoi(number)
+	return delivery
 }
 
 // leaseOf parses a receipt handle. named is the lite topic in the request, if any. Every error has the code

@@ -16,11 +16,12 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// pushBatchSize exceeds the cache of a push consumer, so that it asks for what is free there; see isWholeCache.
+// pushBatchSize exceeds the cache of a push consumer, so that it asks for what is free there; see showsEmptyCache.
 const pushBatchSize = 4096
 
 // Complete registers a consumer that has sent its settings, and adds the settings of its consumer group to them.
 func (s *consumer) Complete(ctx context.Context, settings *pb.Settings) {
+	s.assignments.noteSettings()
 	s.instance.noteSubscriptions()
 	joining, cancel := context.WithTimeout(ctx, brokers.StartTime)
 	defer cancel()
@@ -37,7 +38,7 @@ func (s *consumer) Complete(ctx context.Context, settings *pb.Settings) {
 		subscription.LiteSubscriptionQuota = proto.Int32(int32(topicattr.LiteGroupOf(group.Attributes).Quota))
 		subscription.MaxLiteTopicSize = proto.Int32(topicattr.LiteNameBytesMax)
 	}
-	settings.BackoffPolicy = retryPolicy(&group, s.isNode(settings))
+	settings.BackoffPolicy = retryPolicy(&group, s.isNode(settings)) // Node understands no other policy than an exponential one
 	s.instance.join(joining, subscription.GetGroup().GetName())
 }
 
@@ -47,11 +48,6 @@ func (s *consumer) Complete(ctx context.Context, settings *pb.Settings) {
 // second.
 func (s *consumer) keepsOrderItself(group *protocol.SubscriptionGroupConfig) bool {
 	return group.Attributes[topicattr.AttributeLiteParent] != "" || s.Language == protocol.CPP || s.Language == protocol.DotNet
-}
-
-// isNode reports whether the client is one for Node.js, which understands an exponential policy only.
-func (s *consumer) isNode(settings *pb.Settings) bool {
-	return settings.GetUserAgent().GetLanguage() == pb.Language_NODE_JS || s.Language == protocol.NodeJS || s.Language == protocol.HTTP
 }
 
 // groupPolicy is the policy of a consumer group as RocketMQ's tools set it; times are ms.
@@ -107,12 +103,4 @@ func customized(delays []int64) *pb.RetryPolicy_CustomizedBackoff {
 		next[i] = durationpb.New(time.Duration(ms) * time.Millisecond)
 	}
 	return &pb.RetryPolicy_CustomizedBackoff{CustomizedBackoff: &pb.CustomizedBackoff{Next: next}}
-}
-
-// ReceivesByQueue reports whether a push consumer gets an assignment for each queue. One that retries by itself gets
-// one message in each answer, and needs many receives. But one receive covers all lite topics of a broker group.
-func (s *consumer) ReceivesByQueue(ctx context.Context, name string) bool {
-	group := s.Cluster.Groups.Of(ctx, name)
-	retriesItself := s.leases.renewals.retriesItself.Load() || s.keepsOrderItself(&group)
-	return group.ConsumeMessageOrderly && retriesItself && group.Attributes[topicattr.AttributeLiteParent] == ""
 }

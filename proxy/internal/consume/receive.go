@@ -121,15 +121,6 @@ func isOversize(m received) bool {
 	return len(m.message.Body) > ElementMax/2 && proto.Size(messageElement(m)) > ElementMax
 }
 
-// keepsPartialAnswers reports whether the client consumes the messages that arrived before a stream broke. The one for
-// C++ does: ReceiveMessageStreamReader::OnDone ignores the status of the stream. The others discard them.
-func (s *consumer) keepsPartialAnswers() bool { return s.Language == protocol.CPP }
-
-// limitsElements reports whether the client is known to refuse elements above ElementMax.
-func (s *consumer) limitsElements() bool {
-	return s.Language == protocol.DotNet || s.Language == protocol.Rust || s.isNode(nil)
-}
-
 func messageElement(m received) *pb.ReceiveMessageResponse {
 	return &pb.ReceiveMessageResponse{Content: &pb.ReceiveMessageResponse_Message{Message: m.message}}
 }

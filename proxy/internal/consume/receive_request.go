@@ -31,23 +31,25 @@ const (
 
 // receive is one request for messages.
 type receive struct {
-	consumer  *consumer
-	topic     *pb.Resource // as the client writes it
-	broker    string
-	others    []string // broker groups that are searched if broker has no message
-	answerBy  time.Time
-	push      *pushAnswer // nil for a simple consumer
-	isOrdered bool        // it is that of an ordered push consumer
-	lite      bool        // it reads the lite topics of its client
-	rotates   bool        // its client is a simple consumer with further topics
-	header    protocol.PopMessageHeader
-	fields    protocol.Fields // further header fields of its pops
+	consumer *consumer
+	topic    *pb.Resource // as the client writes it
+	broker   string
+	others   []string // broker groups that are searched if broker has no message
+	answerBy time.Time
+	push     *pushAnswer // nil for a simple consumer
+	lite     bool        // it reads the lite topics of its client
+	rotates  bool        // its client is a simple consumer with further topics
+	header   protocol.PopMessageHeader
+	fields   protocol.Fields // further header fields of its pops
 }
 
 func newReceive(ctx context.Context, req *pb.ReceiveMessageRequest) (*receive, error) {
 	r := &receive{consumer: Of(ctx), topic: req.GetMessageQueue().GetTopic()}
 	if err := checkConsumer(req.Group, r.topic); err != nil {
 		return nil, err
+	}
+	if req.AutoRenew {
+		r.consumer.assignments.noteReceive(req.MessageQueue.Id)
 	}
 	lease, err := r.leaseTime(ctx, req)
 	if err != nil {
@@ -68,7 +70,7 @@ func newReceive(ctx context.Context, req *pb.ReceiveMessageRequest) (*receive, e
 	isPush := req.AutoRenew || r.consumer.ClientType() == pb.ClientType_LITE_PUSH_CONSUMER
 	r.broker = names[0]
 	if isPush {
-		r.forPush(ctx, req, lease, len(names))
+		r.forPush(ctx, req, lease, names)
 	} else {
 		r.others = names[1:]
 	}
@@ -98,7 +100,7 @@ func newReceive(ctx context.Context, req *pb.ReceiveMessageRequest) (*receive, e
 }
 
 // forPush turns r into the receive of a push consumer.
-func (r *receive) forPush(ctx context.Context, req *pb.ReceiveMessageRequest, lease time.Duration, brokerGroups int) {
+func (r *receive) forPush(ctx context.Context, req *pb.ReceiveMessageRequest, lease time.Duration, brokerGroups []string) {
 	s, queue := r.consumer, req.MessageQueue
 	group := s.Cluster.Groups.Of(ctx, req.Group.Name)
 	r.push = &pushAnswer{
@@ -107,24 +109,25 @@ func (r *receive) forPush(ctx context.Context, req *pb.ReceiveMessageRequest, le
 		connection:   session.ConnectionOf(ctx),
 		consumer:     s,
 		piecemeal:    s.keepsPartialAnswers(),
-		brokerGroups: brokerGroups,
+		brokerGroups: len(brokerGroups),
 		group:        req.Group.Name,
 		retries:      group.RetryMaxTimes,
 		listeners:    topicattr.Listeners(group.Attributes),
-		free:         req.BatchSize,
+		isOrdered:    group.ConsumeMessageOrderly,
 		wanted:       int(min(req.BatchSize, PrefetchMax)),
 	}
+	r.push.isCacheEmpty = s.showsEmptyCache(r.push.assignment, brokerGroups, req.BatchSize)
 	if r.push.listeners == 0 && s.isNode(nil) { // it starts every message in its cache
-		r.push.listeners = heldMax
+		r.push.listeners = unlimitedListeners
 	}
 	// Releases before 0.11 told every ordered consumer to keep the order, and assigned single queues to it.
-	if group.ConsumeMessageOrderly && (queue.Id != brokers.AnyQueue || s.keepsOrderItself(&group)) {
+	byQueue, _ := s.assignments.areQueues()
+	if group.ConsumeMessageOrderly && (byQueue || s.keepsOrderItself(&group)) {
 		s.leases.renewals.retriesItself.Store(true)
 	}
 	if s.leases.renewals.retriesItself.Load() { // it works through an answer in turn, so a message that fails would block the rest
 		r.push.wanted = 1
 	}
-	r.isOrdered = group.ConsumeMessageOrderly
 	if !req.AutoRenew {
 		r.push.fixedLease = lease
 	}

@@ -52,7 +52,7 @@ func (k *leaseKeeper) hold(a *pushAnswer, messages []received) []received {
 		k.consumer.Cluster.Serving.Go(k.renew)
 	}
 	if first {
-		k.consumer.WhenLeaving(func(context.Context) { k.giveBack(k.renewals.all()) })
+		k.consumer.WhenLeaving(func(context.Context) { k.giveBackAtGoodbye() })
 	}
 	return messages
 }
@@ -103,6 +103,16 @@ func (k *leaseKeeper) renewDue() {
 			k.renewals.release(l)
 		}
 	})
+}
+
+// giveBackAtGoodbye gives back the messages of a consumer that shuts down. If it goes on working, its ordered messages
+// stay invisible until it counts as gone, as any silent consumer does.
+func (k *leaseKeeper) giveBackAtGoodbye() {
+	if k.consumer.worksAfterGoodbye() {
+		ordered := k.renewals.which(func(of *renewal) bool { return of.answer.isOrdered })
+		k.endLeases(ordered, leaseChange{lasts: session.SilenceMax, keeps: true, suspend: true})
+	}
+	k.giveBack(k.renewals.all())
 }
 
 // reportDeath gives back the messages of a consumer that has ended without shutting down. They are visible after delay.

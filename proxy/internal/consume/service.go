@@ -35,6 +35,7 @@ type consumer struct {
 	*session.Session
 	service       *Service
 	leases        leaseKeeper
+	assignments   assignments
 	lite          liteConsumer
 	rotation      rotation
 	instance      instance

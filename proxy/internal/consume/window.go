@@ -5,6 +5,8 @@ import "time"
 const (
 	// DefaultListeners is how many messages the push consumers for Java, Go and Python process at a time by default.
 	DefaultListeners = 20
+	// unlimitedListeners stands for the listeners of Node, which starts every message that it gets.
+	unlimitedListeners = heldMax
 	// lookBack is for how long a finished message counts as just finished. A job that takes less is quick.
 	lookBack = 250 * time.Millisecond
 	// finishedMax bounds the messages that count as just finished. So many fill the cache of every stock client.

@@ -119,7 +119,7 @@ func (t *telemetryRelay) runningInfo(r *remoting.Request) {
 func (g *registration) properties() map[string]string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	all := map[string]string{"PROP_CLIENT_VERSION": g.session.version, "PROP_CONSUMER_START_TIMESTAMP": strconv.FormatInt(g.session.came.UnixMilli(), 10)}
+	all := map[string]string{"PROP_CLIENT_VERSION": g.session.Version, "PROP_CONSUMER_START_TIMESTAMP": strconv.FormatInt(g.session.came.UnixMilli(), 10)}
 	if g.presence.consumer != nil {
 		all["PROP_CONSUME_TYPE"] = g.presence.consumer.ConsumeType
 	}

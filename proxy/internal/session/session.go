@@ -64,7 +64,7 @@ type Session struct {
 	sessionID
 	from     net.Addr // of its first request
 	came     time.Time
-	version  string // as the client says it
+	Version  string // as the client says it
 	Language protocol.Language
 	seen     atomic.Int64 // its last request, ns since came: a wall clock may be set
 	uses     atomic.Int32 // its open requests and streams, and one while it holds messages; see idle.go
@@ -93,7 +93,7 @@ func (t *Table) newSession(ctx context.Context, id sessionID) *Session {
 		table:     t,
 		sessionID: id,
 		came:      time.Now(),
-		version:   brokers.Header(ctx, "x-mq-client-version"),
+		Version:   brokers.Header(ctx, "x-mq-client-version"),
 		Language:  protocol.LanguageOf(strings.ToUpper(brokers.Header(ctx, "x-mq-language"))),
 		Left:      make(chan struct{}),
 	}
@@ -121,6 +121,9 @@ func (s *Session) heard() {
 	s.seen.Store(int64(time.Since(s.came)))
 	s.Liveness.told.Store(int32(present))
 }
+
+// Age returns the time since the first request of the client.
+func (s *Session) Age() time.Duration { return time.Since(s.came) }
 
 // Silence returns the time since the last request of the client.
 func (s *Session) Silence() time.Duration { return time.Since(s.came) - time.Duration(s.seen.Load()) }

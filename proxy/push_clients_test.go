@@ -1,0 +1,171 @@
+package proxy
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/raftmq/raftmq/proxy/internal/brokers"
+	"github.com/raftmq/raftmq/proxy/internal/consume"
+	"github.com/raftmq/raftmq/proxy/internal/session"
+)
+
+// asStockClient returns the context for the requests of one instance of a stock client.
+func asStockClient(t *testing.T, language, version string) context.Context {
+	return metadata.AppendToOutgoingContext(t.Context(), "x-mq-client-id", rand.Text(), "x-mq-language", language, "x-mq-client-version", version)
+}
+
+// pushReceive returns a new attempt of a push consumer of group g at topic T.
+func pushReceive(batch int32) *pb.ReceiveMessageRequest {
+	req := receiveOf("T", 0)
+	req.AutoRenew = true
+	req.AttemptId = new(rand.Text())
+	req.BatchSize = batch
+	req.MessageQueue.Id = brokers.AnyQueue
+	req.LongPollingTimeout = durationpb.New(time.Second)
+	return req
+}
+
+// receiveThrough returns the messages with which a member answers req.
+func (c *cluster) receiveThrough(ctx context.Context, member int, req *pb.ReceiveMessageRequest) (got []*pb.Message) {
+	stream, err := c.dial(member).ReceiveMessage(ctx, req)
+	c.sim.Must(err)
+	for element, err := stream.Recv(); err == nil; element, err = stream.Recv() {
+		if m := element.GetMessage(); m != nil {
+			got = append(got, m)
+		}
+	}
+	return got
+}
+
+// awaitDelivery returns the next message for a push consumer, and the whole seconds that it took.
+func (c *cluster) awaitDelivery(ctx context.Context) (*pb.SystemProperties, time.Duration) {
+	var got []*pb.Message
+	began := time.Now()
+	c.eventually("a message is delivered", func() bool {
+		got = c.receiveThrough(ctx, 0, pushReceive(1))
+		return len(got) > 0
+	})
+	return got[0].SystemProperties, time.Since(began).Round(time.Second)
+}
+
+func TestOrderedMessagesWaitForAClientThatWorksAfterItsGoodbye(t *testing.T) {
+	for _, tt := range []struct {
+		language, version string
+		ordered           bool
+		want              time.Duration
+	}{
+		{"JAVA", "5.0.7", true, session.SilenceMax},
+		{"JAVA", "5.0.4-SNAPSHOT", true, session.SilenceMax},
+		{"JAVA", "5.0.7", false, 0},
+		{"JAVA", "5.0.8", true, 0},
+		{"JAVA", "5.0.10", true, 0},
+		{"GO", "5.0.1", true, 0},
+	} {
+		withTeam(t, tt.ordered, nil, func(t *testing.T, w *team) {
+			c := w.cluster
+			old := asStockClient(t, tt.language, tt.version)
+			w.offer(1)
+			c.awaitDelivery(old)
+
+			_, err := c.dial(0).NotifyClientTermination(old, &pb.NotifyClientTerminationRequest{Group: groupG})
+			c.sim.Must(err)
+			if m, waited := c.awaitDelivery(as(t.Context(), "new")); waited != tt.want || m.GetDeliveryAttempt() != 1 {
+				t.Errorf("%+v: attempt %d after %v", tt, m.GetDeliveryAttempt(), waited)
+			}
+		})
+	}
+}
+
+func TestNodeGetsTheRetryDelaysOfItsGroupThroughAnyMember(t *testing.T) {
+	for _, ordered := range []bool{false, true} {
+		bubble(t, 3, func(t *testing.T, c *cluster) {
+			c.createGroup(ordered, 16, "T")
+			send(t, c.dial(0), newMessage("T", "id"), pb.Code_OK)
+			node := asStockClient(t, "HTTP", "1.0.8")
+			m, _ := c.awaitDelivery(node)
+
+			for member, want := range []time.Duration{5 * time.Second, 10 * time.Second, 20 * time.Second} {
+				_, err := c.dial(member).ChangeInvisibleDuration(node, &pb.ChangeInvisibleDurationRequest{
+					Group: groupG, Topic: topicT, ReceiptHandle: m.GetReceiptHandle(), InvisibleDuration: durationpb.New(want / 1000)})
+				c.sim.Must(err)
+				var waited time.Duration
+				if m, waited = c.awaitDelivery(node); waited != want {
+					t.Errorf("ordered %t, through member %d: retried after %v, want %v", ordered, member, waited, want)
+				}
+			}
+		})
+	}
+}
+
+func TestNodeGetsSmallAnswersAsOftenAsItAsks(t *testing.T) {
+	withTeam(t, false, nil, func(t *testing.T, w *team) {
+		w.offer(10 * consume.DefaultListeners)
+		node := asStockClient(t, "HTTP", "1.0.8")
+		for i := range 10 {
+			if got := w.cluster.receiveThrough(node, 0, pushReceive(1024)); len(got) != consume.DefaultListeners {
+				t.Fatalf("answer %d has %d messages", i, len(got))
+			}
+		}
+	})
+}
+
+func TestASmallerRepeatedAttemptFreesAllMessageGroupsOfALostAnswer(t *testing.T) {
+	bubble(t, 3, func(t *testing.T, c *cluster) {
+		const count = 12
+		c.createGroup(true, 0, "T")
+		(&team{cluster: c}).offer(count)
+		java := asStockClient(t, "JAVA", "5.2.2")
+		req := pushReceive(count)
+		if lost := c.receiveThrough(java, 0, req); len(lost) != count {
+			t.Fatalf("the first answer has %d messages", len(lost))
+		}
+
+		req.BatchSize = 2
+		got := c.receiveThrough(java, 1, req)
+		pass(time.Second)
+		got = append(got, c.receiveThrough(java, 1, pushReceive(count))...)
+		firstAttempts := map[string]bool{}
+		for _, m := range got {
+			if m.SystemProperties.GetDeliveryAttempt() == 1 {
+				firstAttempts[string(m.Body)] = true
+			}
+		}
+		if len(got) != count || len(firstAttempts) != count {
+			t.Errorf("%d deliveries, with first attempts at %v", len(got), firstAttempts)
+		}
+	})
+}
+
+// After the restart of its server, an ordered instance repeats its receives within a second.
+func TestAnInstanceKeepsItsAssignmentsWhicheverRequestComesFirst(t *testing.T) {
+	for _, queue := range []int32{2, brokers.AnyQueue} {
+		for _, receiveAt := range []time.Duration{0, 2 * time.Second} {
+			t.Run(fmt.Sprint("queue ", queue, " at ", receiveAt), func(t *testing.T) {
+				withTeam(t, true, nil, func(t *testing.T, w *team) {
+					java := asStockClient(t, "JAVA", "5.2.2")
+					app := w.cluster.dial(0)
+					req := pushReceive(1)
+					req.MessageQueue.Id = queue
+					time.AfterFunc(receiveAt, func() { _, _ = drain(app.ReceiveMessage(java, req)) })
+					pass(time.Second)
+
+					ctx, cancel := context.WithTimeout(java, 3*time.Second)
+					defer cancel()
+					resp, err := app.QueryAssignment(ctx, &pb.QueryAssignmentRequest{Topic: topicT, Group: groupG, Endpoints: dialled})
+					isKept := slices.ContainsFunc(resp.GetAssignments(), func(a *pb.Assignment) bool { return a.MessageQueue.Id == queue })
+					if !isKept {
+						t.Errorf("%v, %v", resp, err)
+					}
+				})
+			})
+		}
+	}
+}
