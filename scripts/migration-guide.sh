@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
-# Runs docs/migration.md from its text. It begins with a master and a slave of RocketMQ 4.9 under Java applications, and ends on three Debian machines with
-# systemd, data on /data, and TLS and logins enforced. Then it kills the leader, and fails if an acknowledged message is missing.
+# Runs docs/migration.md from its text. It begins with a master, a slave and a proxy of RocketMQ 5.5 with logins, under Java applications with every kind of
+# message and consumer. They move, go back and move again, to three Debian machines with systemd, data on /data, and in the end TLS and logins enforced. Then it
+# kills the leader, and fails if a consumer group lacks an acknowledged message.
 #
 # It needs Linux, root, mmdebstrap, systemd-nspawn, ip, a JDK and Maven. Everything runs in namespaces of its own, where nsenter stands in for ssh and scp.
 #
 #   DEB=FILE, DEBIAN=DIRECTORY, LIB=DIRECTORY   the package, a Debian from mmdebstrap, and RocketMQ's jars, if they exist already
+#   GRPC_LIB=DIRECTORY                          likewise the jars of the gRPC client
 #   RECORD=1                                    also write the output of the "console" blocks into the page
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
@@ -17,7 +19,9 @@ if [ $# = 0 ]; then # fetch what needs a network
   [ -n "${DEB-}" ] || go run -C "$root/deploy/pack" . -arch "$(go env GOARCH)" -desktop '' -out "$work/dist"
   [ -n "${DEBIAN-}" ] || mmdebstrap --quiet --variant=minbase --include=systemd,systemd-sysv,dbus bookworm "$work/debian"
   [ -n "${LIB-}" ] ||
-    mvn -q -B -f "$root/scripts/peers/rocketmq/pom.xml" -Drocketmq.version=4.9.7 -DwithoutProxy dependency:copy-dependencies "-DoutputDirectory=$work/lib"
+    mvn -q -B -f "$root/scripts/peers/rocketmq/pom.xml" dependency:copy-dependencies "-DoutputDirectory=$work/lib"
+  [ -n "${GRPC_LIB-}" ] || mvn -q -B -f "$root/examples/java-grpc/pom.xml" dependency:copy-dependencies "-DoutputDirectory=$work/grpc-lib"
+  export GRPC_LIB=${GRPC_LIB:-$work/grpc-lib}
   DEB=${DEB:-$(echo "$work"/dist/*.deb)} DEBIAN=${DEBIAN:-$work/debian} LIB=${LIB:-$work/lib} unshare --net --mount --propagation private "$0" "$work"
   rm -rf "$work"
   exit
@@ -32,7 +36,15 @@ scp() {
   local target=${*: -1}
   tar -c -C "$(dirname "$2")" . | ssh "${target%:*}" tar -x --no-same-owner --no-overwrite-dir -C "${target#*:}"
 }
-run_filled() { bash "${1/x/v}" pipefail -c "$2"; }
+# fill adds the login of the old cluster, as the page says, and the time since the consumers stopped.
+fill() { sed "s/raftmq migrate/& --from-access-key rocketmq --from-secret-key-file old.password/; s/--to 10m/--to $((SECONDS - ${stopped_at-0} + 10))s/" <<<"$1"; }
+run_filled() {
+  local code=0 expected=0
+  [[ $2 != *'# exits with '* ]] || expected=${2##* }
+  bash "${1/x/v}" pipefail -c "$(fill "$2")" || code=$?
+  [ $code = "$expected" ]
+}
+migrate() { $(fill 'raftmq migrate') --from $old --context cluster "$@"; }
 export -f on ssh scp
 export work XDG_CONFIG_HOME=$work/config PATH=$work/package/usr/bin:$PATH
 unset NAMESRV_ADDR ROCKETMQ_ACCESS_KEY ROCKETMQ_SECRET_KEY
@@ -60,12 +72,61 @@ jvm() {
 }
 stop() { kill "-${2:-TERM}" "${pid[$1]}" && { wait "${pid[$1]}" || true; }; } 2>/dev/null
 
-# shop and billing, with PHASE NAMESERVERS OPTION…, start the producer and the consumer, and wait until they work.
-shop() { NAMESRV_ADDR=$2 jvm shop "${@:3}" Clients produce orders "$work/sent-$1" "shop-$1" && await has 200 "$work/sent-$1"; }
-billing() { NAMESRV_ADDR=$2 jvm billing "${@:3}" Clients consume orders "$work/consumed-$1" billing && await has 200 "$work/consumed-$1"; }
+as_store() { ROCKETMQ_ACCESS_KEY=store ROCKETMQ_SECRET_KEY=store-password "$@"; }
+at_old() { ROCKETMQ_ACCESS_KEY=rocketmq ROCKETMQ_SECRET_KEY=old-password raftmq "$@" -n $old; }
+groups='billing ledger reports workers caches grpc-push grpc-simple'
+
+# start_producer PHASE NAMESERVERS OPTION… leaves the producer before it idle, to decide its open transactions.
+start_producer() {
+  echo "$1" >"$work/phase"
+  NAMESRV_ADDR=$2 as_store jvm "shop-$1" "${@:3}" Clients produce "$work" "$1"
+  await has 200 "$work/sent-$1"
+}
+
+# start_consumers PHASE NAMESERVERS OPTION… starts all consumer groups, and waits until they work.
+start_consumers() {
+  NAMESRV_ADDR=$2 as_store jvm consumers "${@:3}" Clients consume "$work" "$1"
+  LIB=$GRPC_LIB as_store jvm grpc GrpcConsumers "${2//9876/8081}" "$work" "$1"
+  for group in $groups; do await consumes "$group" "$1"; done
+}
+consumes() {
+  [ "$2" != old ] || seq -f probe-%g 8 | at_old topic produce orders # new consumer groups start at the end
+  has 20 "$work/consumed-$1-$2"
+}
+stop_consumers() { stopped_at=$SECONDS && stop grpc && stop consumers; }
+
+start_proxy() { jvm proxy org.apache.rocketmq.proxy.ProxyStartup -pm cluster -pc "$work/proxy.json"; }
+start_copy() {
+  bash -c "exec $(fill "$(block 'Start the copy' 1)")" >"$work/copy" 2>&1 &
+  pid[copy]=$!
+  await says 'left [0-9][0-9]\?,' cat "$work/copy"
+}
+
+# move PHASE_BEFORE PHASE takes all applications to the new cluster.
+offsets=$work/consumers/.rocketmq_offsets
+move() {
+  stop_consumers && sleep 3
+  stop proxy KILL # it would renew the leases of its killed clients for minutes
+  mv -T "$offsets" "$offsets.$1"
+  start_consumers "$2" "$new"
+  follow 'Move broadcasting consumers' 1
+  start_producer "$2" "$new"
+  await needs_only_clients old
+  stop "shop-$1"
+}
+needs_only_clients() {
+  local said
+  said=$(migrate --can-stop "$@") || [ $? = 3 ] || return
+  ! grep -Ev '^(KIND |client |not checked: |the .* can be stopped|$)|\(ignored\)$' <<<"$said"
+}
+
 has() { [ "$(wc -l <"$2")" -ge "$1" ]; }
-failed_sends() { grep '^shop-' "$work/shop/out" || true; }
-missing() { comm -23 <(sort "$work"/sent-*) <(sort -u "$work"/consumed-*) | wc -l; }
+consumed() { grep -hv '^probe-' "$work/consumed-$1"-* | sort; }
+missing() { comm -23 <(sort "$work"/sent-*) <(consumed "$1" | uniq); }
+has_all() {
+  [ "$1" != billing ] || raftmq dlq export billing | grep -o '[a-z]*-poison-[0-9]*' >"$work/consumed-billing-dead"
+  ! missing "$1" | grep .
+}
 
 trap halt EXIT
 trap 'exit 1' INT TERM
@@ -73,6 +134,7 @@ connect
 ip address add 10.0.0.2/24 dev machines
 dpkg-deb -x "$DEB" "$work/package"
 javac -nowarn -d "$work/classes" -cp "$LIB/*" "$root/scripts/migration/Clients.java"
+javac -nowarn -d "$work/classes" -cp "$GRPC_LIB/*" "$root/scripts/migration/GrpcConsumers.java"
 mkdir "$work/workstation" && cd "$work/workstation"
 
 step "Three machines with the package and a volume"
@@ -81,37 +143,84 @@ for n in 0 1 2; do
   on "n$n" sh -c 'dpkg -i ./*.deb >/dev/null && mkdir /data && mount -t tmpfs -o mode=755,size=100g volume /data'
 done
 
-step "RocketMQ, with a producer and a consumer"
+step "RocketMQ, with logins and applications"
 block 'Write the cluster file' 1 >broker-a.conf
 { sed 's/^brokerIP1=.*/brokerIP1=10.0.0.2/' broker-a.conf && printf '%s\n' brokerId=1 brokerRole=SLAVE listenPort=10921; } >broker-a-s.conf
 jvm namesrv org.apache.rocketmq.namesrv.NamesrvStartup
 await says 'boot success' cat "$work/namesrv/out"
+echo old-password >old.password
+inner='{"accessKey":"rocketmq","secretKey":"old-password"}'
+cat >"$work/logins" <<END
+authenticationEnabled=true
+authenticationMetadataProvider=org.apache.rocketmq.auth.authentication.provider.LocalAuthenticationMetadataProvider
+authorizationEnabled=true
+authorizationMetadataProvider=org.apache.rocketmq.auth.authorization.provider.LocalAuthorizationMetadataProvider
+initAuthenticationUser={"username":"rocketmq","password":"old-password"}
+innerClientAuthenticationCredentials=$inner
+END
 for broker in broker-a broker-a-s; do
-  { sed "s|=/data|=$work/$broker|" $broker.conf && echo mappedFileSizeCommitLog=67108864; } >"$work/$broker.conf"
+  { sed "s|=/data|=$work/$broker|" $broker.conf "$work/logins" && printf '%s\n' mappedFileSizeCommitLog=67108864 transactionCheckInterval=5000; } >"$work/$broker.conf"
   jvm $broker org.apache.rocketmq.broker.BrokerStartup -c "$work/$broker.conf"
   await says 'boot success' cat "$work/$broker/out"
 done
-await raftmq mqadmin updateTopic -n $old -c DefaultCluster -t orders -r 4 -w 4
-shop old $old
-billing old $old
+await at_old mqadmin updateTopic -c DefaultCluster -t orders -r 4 -w 4
+for group in $groups; do await at_old mqadmin updateSubGroup -c DefaultCluster -g "$group" -d true; done
+await at_old mqadmin setConsumeMode -c DefaultCluster -t orders -g workers -m POP
+await at_old mqadmin createUser -c DefaultCluster -u admin -p another-password -t Normal # the name of the new cluster's super user
+await at_old mqadmin createUser -c DefaultCluster -u store -p store-password -t Normal
+await at_old mqadmin createAcl -c DefaultCluster -s User:store -r 'Topic:orders,Group:*' -a Pub,Sub,Get -d Allow
+await at_old mqadmin createAcl -c DefaultCluster -s User:store -r Topic:RMQ_SYS_TRANS_HALF_TOPIC -a Pub -d Allow # RocketMQ wants it for answers to checks
+cat >"$work/proxy.json" <<END
+{"rocketMQClusterName": "DefaultCluster", "namesrvAddr": "$old", "enableAclRpcHookForClusterMode": true}
+END
+mkdir -p "$work/proxy/conf" && echo "$inner" >"$work/proxy/conf/tools.yml"
+start_proxy
+start_consumers old $old
+start_producer old $old
 
 step "The new cluster"
 follow 'Write the cluster file' 2
 follow 'Start the new cluster' 1
 on n0 test -d /data/raftmq/n0/broker-a || fail "the data is not on the volume"
+follow 'Bring the users' 1
 follow 'See what would differ' 1
+grep -q 'caches.*broadcasts' "$work/transcript" || fail "the broadcasting consumer is not named"
 
 step "The applications move"
-bash -c "exec $(block 'Start the copy' 1)" >"$work/copy" 2>&1 &
-copy=$!
-await says 'left [0-9][0-9]\?,' cat "$work/copy"
-says 'still needed' raftmq migrate --from $old --context cluster --finish || fail "the migration was finished under its clients"
-stop billing && sleep 3 && billing plain "$new"
-stop shop && shop plain "$new"
-await says 'left 0, came to the old cluster 0, delayed there 0' tail -n 1 "$work/copy"
+start_copy
+raftmq mqadmin setConsumeMode -c DefaultCluster -t orders -g workers -m POP
+says 'still needed' migrate --finish || fail "the migration was finished under its clients"
+move old moved
+
+step "They go back"
+stop copy
+echo back >"$work/phase"
+follow 'Go back' 1
+start_proxy
+start_producer back $old
+await needs_only_clients new --ignore-dead-letters
+stop shop-moved && stop_consumers
+rm -r "$offsets" && mv "$offsets.old" "$offsets"
+start_consumers back $old
+await migrate --can-stop new --ignore-dead-letters
+follow 'Go back' 2
+for group in $groups; do # the second move must not be needed for anything
+  ! missing "$group" | grep -v poison | grep '^moved-' || fail "$group has left messages in the new cluster"
+done
+
+step "They move again"
+start_copy
+move back again
+await migrate --can-stop old
 follow 'Finish the migration' 1
-wait $copy || fail "the copy ended with $(tail -n 3 "$work/copy")"
+follow 'Finish the migration' 2
+wait "${pid[copy]}" || fail "the copy ended with $(tail -n 3 "$work/copy")"
 lacks raftmq_migrate raftmq group list || fail "progress groups are left"
+
+step "The command for giving up works on RocketMQ"
+await at_old mqadmin updateSubGroup -c DefaultCluster -g raftmq_migrate
+follow 'Give up' 1
+lacks 'raftmq_migrate ' at_old group list || fail "the consumer group of the copy is left"
 for server in broker-a broker-a-s namesrv; do stop $server KILL; done
 
 step "The applications are secured"
@@ -120,13 +229,13 @@ before=$(processes)
 follow 'Secure the applications' 1
 follow 'Secure the applications' 2
 grep -q 'without TLS' "$work/transcript" || fail "the clients without TLS are not listed"
-for application in billing shop; do
-  stop $application
-  ROCKETMQ_ACCESS_KEY=shop ROCKETMQ_SECRET_KEY=$(cat shop.password) $application secure "$new" -Dtls.enable=true
-done
+stop_consumers && start_consumers secure "$new" -Dtls.enable=true
+start_producer secure "$new" -Dtls.enable=true
+stop shop-again
 await lacks 10.0.0.1 raftmq acl check --since 1m
 follow 'Secure the applications' 3
 [ "$(processes)" = "$before" ] || fail "a process was restarted"
+raftmq topic produce orders -m probe-0 --access-key shop --secret-key-file shop.password
 ! raftmq topic produce orders -m plain -n "$new" --timeout 3s || fail "plain text is accepted"
 RAFTMQ_TLS_CA=tls/ca.pem says 'no access key' raftmq topic produce orders -m anonymous -n "$new" || fail "no login is needed"
 await says 'client=10.0.0.1:' on n0 journalctl -u raftmq-namesrv -p warning
@@ -140,11 +249,15 @@ leader=$(raftmq cluster status | grep -w leader | grep -owm1 'n[012]' | sed -n 1
 on "$leader" systemctl kill --signal KILL raftmq-broker
 await has $(($(wc -l <"$work/sent-secure") + 500)) "$work/sent-secure"
 await raftmq cluster status
-stop shop
-await says '^0$' missing
-failed_sends
-echo "acknowledged $(cat "$work"/sent-* | wc -l), failed sends $(failed_sends | wc -l), missing $(missing), duplicates $(sort "$work"/consumed-* | uniq -d | wc -l)"
-stop billing
+echo end >"$work/phase"
+for group in $groups; do await has_all "$group"; done
+stop shop-secure && stop_consumers
+! grep rolledback "$work"/consumed-* || fail "a transaction was delivered after its rollback"
+echo "acknowledged $(cat "$work"/sent-* | wc -l), failed sends $(cat "$work"/shop-*/out | grep -c '^not sent')"
+for group in $groups; do
+  echo "$group: missing $(missing "$group" | wc -l), duplicates $(($(consumed "$group" | wc -l) - $(consumed "$group" | uniq | wc -l)))," \
+    "by the phase of the send:" $(consumed "$group" | uniq -d | cut -d- -f1 | uniq -c)
+done
 
 step "A node starts from YAML, with data in another place"
 raftmq config init yaml/cluster.yaml --hosts 10.0.0.10 --folders --data-dir /usr/local/mq/data >/dev/null

@@ -1,84 +1,174 @@
-import java.io.PrintWriter;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.apache.rocketmq.acl.common.AclClientRPCHook;
 import org.apache.rocketmq.acl.common.SessionCredentials;
+import org.apache.rocketmq.client.consumer.DefaultLitePullConsumer;
 import org.apache.rocketmq.client.consumer.DefaultMQPushConsumer;
 import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyStatus;
+import org.apache.rocketmq.client.consumer.listener.ConsumeOrderlyStatus;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
-import org.apache.rocketmq.client.consumer.rebalance.AllocateMessageQueueAveragely;
-import org.apache.rocketmq.client.producer.DefaultMQProducer;
+import org.apache.rocketmq.client.consumer.listener.MessageListenerOrderly;
+import org.apache.rocketmq.client.producer.LocalTransactionState;
+import org.apache.rocketmq.client.producer.TransactionListener;
+import org.apache.rocketmq.client.producer.TransactionMQProducer;
+import org.apache.rocketmq.client.producer.selector.SelectMessageQueueByHash;
 import org.apache.rocketmq.common.message.Message;
 import org.apache.rocketmq.common.message.MessageExt;
+import org.apache.rocketmq.remoting.protocol.heartbeat.MessageModel;
 
 /**
- * A producer or a consumer of the stock client, with its defaults, until the process is told to end. What was acknowledged or consumed goes into a file, a
- * line each. The address of the NameServer is in NAMESRV_ADDR, and the optional login in ROCKETMQ_ACCESS_KEY and ROCKETMQ_SECRET_KEY.
+ * Stock remoting clients of the topic "orders" for migration-guide.sh, until the process is told to end. What was acknowledged or consumed goes into files, a
+ * line each. The address of the NameServer is in NAMESRV_ADDR, and the login in ROCKETMQ_ACCESS_KEY and ROCKETMQ_SECRET_KEY.
  *
- *   java -cp 'lib/*' Clients.java produce TOPIC FILE NAME   about 100 a second, bodies NAME-1, NAME-2, …; every 50th is delayed by 10 s
- *   java -cp 'lib/*' Clients.java consume TOPIC FILE GROUP  every 100th fails the first time and is consumed when it comes again
+ *   Clients produce DIRECTORY PHASE   about 15 messages a second, with bodies PHASE-KIND-NUMBER, for as long as DIRECTORY/phase names the phase
+ *   Clients consume DIRECTORY PHASE   a concurrent, an orderly, a pop, a broadcasting and a lite pull consumer
  */
 public final class Clients {
+    private static final String TOPIC = "orders";
+    /** Each is sent once among 30 messages; the others are plain. */
+    private static final List<String> KINDS = List.of("ordered", "batch", "delayed", "scheduled", "committed", "checked", "rolledback", "retried", "poison");
+
     private static volatile boolean stopped;
+    private static Path directory;
+    private static String phase;
 
     public static void main(String[] args) throws Exception {
         Thread main = Thread.currentThread();
         Runtime.getRuntime().addShutdownHook(new Thread(() -> {
             stopped = true;
             try {
-                main.join(20_000);
+                main.join(60_000);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
             }
         }));
-        try (PrintWriter out = new PrintWriter(args[2], "UTF-8")) {
-            if (args[0].equals("produce")) {
-                produce(args[1], args[3], out);
-            } else {
-                consume(args[1], args[3], out);
-            }
+
+        directory = Path.of(args[1]);
+        phase = args[2];
+        if (args[0].equals("produce")) {
+            produce();
+        } else {
+            consume();
         }
     }
 
     private static AclClientRPCHook login() {
-        String user = System.getenv("ROCKETMQ_ACCESS_KEY");
-        return user == null ? null : new AclClientRPCHook(new SessionCredentials(user, System.getenv("ROCKETMQ_SECRET_KEY")));
+        return new AclClientRPCHook(new SessionCredentials(System.getenv("ROCKETMQ_ACCESS_KEY"), System.getenv("ROCKETMQ_SECRET_KEY")));
     }
 
-    private static void produce(String topic, String name, PrintWriter out) throws Exception {
-        DefaultMQProducer producer = new DefaultMQProducer(name, login());
+    private static boolean is(String kind, Message m) {
+        return new String(m.getBody()).contains("-" + kind + "-");
+    }
+
+    private static synchronized void record(String file, Message m) {
+        try {
+            Files.writeString(directory.resolve(file + "-" + phase), new String(m.getBody()) + "\n", StandardOpenOption.CREATE, StandardOpenOption.APPEND);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private static void produce() throws Exception {
+        TransactionMQProducer producer = new TransactionMQProducer("shop", login());
+        producer.setTransactionListener(new TransactionListener() {
+            @Override
+            public LocalTransactionState executeLocalTransaction(Message m, Object argument) {
+                return is("checked", m) ? LocalTransactionState.UNKNOW : outcome(m);
+            }
+
+            @Override
+            public LocalTransactionState checkLocalTransaction(MessageExt m) {
+                return outcome(m);
+            }
+        });
         producer.start();
-        for (int n = 1; !stopped; n++) {
-            Message m = new Message(topic, n % 2 == 0 ? "even" : "odd", "key-" + n, (name + "-" + n).getBytes());
-            if (n % 50 == 0) {
-                m.setDelayTimeLevel(3);
+
+        for (int n = 0; !stopped; n++) {
+            if (Files.readString(directory.resolve("phase")).trim().equals(phase)) {
+                try {
+                    send(producer, n % 30 < KINDS.size() ? KINDS.get(n % 30) : "plain", n);
+                } catch (Exception e) {
+                    System.err.println("not sent: " + n + ": " + e);
+                }
             }
-            try {
-                producer.send(m);
-                out.println(name + "-" + n);
-                out.flush();
-            } catch (Exception e) { // it was not acknowledged
-                System.err.println(name + "-" + n + ": " + e);
-            }
-            TimeUnit.MILLISECONDS.sleep(10);
+            Thread.sleep(60);
         }
         producer.shutdown();
     }
 
-    private static void consume(String topic, String group, PrintWriter out) throws Exception {
-        DefaultMQPushConsumer consumer = started(topic, group, out);
-        while (!stopped) {
-            TimeUnit.MILLISECONDS.sleep(50);
+    private static LocalTransactionState outcome(Message m) {
+        return is("rolledback", m) ? LocalTransactionState.ROLLBACK_MESSAGE : LocalTransactionState.COMMIT_MESSAGE;
+    }
+
+    private static void send(TransactionMQProducer producer, String kind, int n) throws Exception {
+        Message m = new Message(TOPIC, kind, "key-" + n, (phase + "-" + kind + "-" + n).getBytes());
+        switch (kind) {
+            case "ordered":
+                producer.send(m, new SelectMessageQueueByHash(), "customer");
+                break;
+            case "batch":
+                Message second = new Message(TOPIC, (phase + "-second-" + n).getBytes());
+                producer.send(List.of(m, second));
+                record("sent", second);
+                break;
+            case "delayed":
+                m.setDelayTimeLevel(3);
+                producer.send(m);
+                break;
+            case "scheduled":
+                m.setDelayTimeSec(20);
+                producer.send(m);
+                break;
+            case "committed":
+            case "checked":
+            case "rolledback":
+                producer.sendMessageInTransaction(m, null);
+                break;
+            default:
+                producer.send(m);
         }
-        consumer.shutdown();
+        if (!kind.equals("rolledback")) {
+            record("sent", m);
+        }
+    }
+
+    private static void consume() throws Exception {
+        List<DefaultMQPushConsumer> consumers = List.of(
+            started("billing", c -> c.registerMessageListener(listener("billing"))),
+            started("workers", c -> {
+                c.setClientRebalance(false); // so that it pops
+                c.registerMessageListener(listener("workers"));
+            }),
+            started("caches", c -> {
+                c.setMessageModel(MessageModel.BROADCASTING);
+                c.registerMessageListener(listener("caches"));
+            }),
+            started("ledger", c -> c.registerMessageListener((MessageListenerOrderly) (messages, context) -> {
+                record("consumed-ledger", messages.get(0));
+                return ConsumeOrderlyStatus.SUCCESS;
+            })));
+        DefaultLitePullConsumer reports = new DefaultLitePullConsumer("reports", login());
+        reports.subscribe(TOPIC, "*");
+        reports.start();
+
+        while (!stopped) {
+            reports.poll(200).forEach(m -> record("consumed-reports", m));
+        }
+        reports.shutdown();
+        consumers.forEach(DefaultMQPushConsumer::shutdown);
     }
 
     /** Tries again when a busy machine answers late: a consumer whose start fails may consume all the same, until it is shut down. */
-    private static DefaultMQPushConsumer started(String topic, String group, PrintWriter out) throws Exception {
+    private static DefaultMQPushConsumer started(String group, Consumer<DefaultMQPushConsumer> configure) throws Exception {
         while (true) {
-            DefaultMQPushConsumer consumer = new DefaultMQPushConsumer(group, login(), new AllocateMessageQueueAveragely());
-            consumer.subscribe(topic, "*");
-            consumer.registerMessageListener((MessageListenerConcurrently) (messages, context) -> consumed(messages, out));
+            DefaultMQPushConsumer consumer = new DefaultMQPushConsumer(group, login());
+            consumer.subscribe(TOPIC, "*");
+            configure.accept(consumer);
             try {
                 consumer.start();
                 return consumer;
@@ -89,17 +179,19 @@ public final class Clients {
         }
     }
 
-    private static ConsumeConcurrentlyStatus consumed(List<MessageExt> messages, PrintWriter out) {
-        for (MessageExt m : messages) {
-            String body = new String(m.getBody());
-            if (body.endsWith("00") && m.getReconsumeTimes() == 0) {
+    /** Makes dead letters in billing, and retries in the consumer groups that have them. */
+    private static MessageListenerConcurrently listener(String group) {
+        return (messages, context) -> {
+            MessageExt m = messages.get(0);
+            if (group.equals("billing") && is("poison", m)) {
+                context.setDelayLevelWhenNextConsume(-1);
                 return ConsumeConcurrentlyStatus.RECONSUME_LATER;
             }
-            synchronized (out) {
-                out.println(body);
-                out.flush();
+            if (!group.equals("caches") && is("retried", m) && m.getReconsumeTimes() == 0) {
+                return ConsumeConcurrentlyStatus.RECONSUME_LATER;
             }
-        }
-        return ConsumeConcurrentlyStatus.CONSUME_SUCCESS;
+            record("consumed-" + group, m);
+            return ConsumeConcurrentlyStatus.CONSUME_SUCCESS;
+        };
     }
 }

@@ -9,8 +9,8 @@
 //
 // Users and rules belong to a broker group, and a cluster should have the same everywhere: leaders.go writes to each
 // leader and reads from each. users.go and rules.go have the commands for them, import.go imports the accounts of
-// RocketMQ 4, which plain.go and plain_yaml.go read as RocketMQ does. check.go asks the admin ports of all members what
-// was refused, or would be, and switches the checking on and off.
+// RocketMQ 4, which plain.go and plain_yaml.go read as RocketMQ does. copy.go copies those of a running RocketMQ 5.
+// check.go asks the admin ports of all members what was refused, or would be, and switches the checking on and off.
 //
 // # Invariants
 //

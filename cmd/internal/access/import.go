@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -22,17 +23,23 @@ func newImport(env command.Environment) *cobra.Command {
 		Args:  command.Usage(cobra.MinimumNArgs(1)),
 		Long: `Create a user for each account of RocketMQ 4, with the password and the permissions that RocketMQ 4.9.8 reads from the files. The command lists every
 difference, such as addresses that needed no password and requests that RocketMQ did not check.
-Run it again after changing a file: it replaces the rules for topics and consumer groups of the file's accounts, and leaves other users unchanged.`,
+Run it again after changing a file: it replaces the rules for topics and consumer groups of the file's accounts, and leaves other users unchanged.
+It names the users that it replaces, and skips an account that would change your own password or make you a normal user.`,
 		Example: "  raftmq acl import conf/plain_acl.yml --dry-run\n  raftmq acl import conf/plain_acl.yml conf/acl/*.yml",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			accounts, err := f.read(cmd, args)
+			result := importResult{Users: []string{}, DryRun: dry}
 			if err == nil && !dry {
-				err = f.with(cmd, func(ctx context.Context, l *leaders) error { return l.importAccounts(ctx, cmd, accounts) })
+				err = f.with(cmd, func(ctx context.Context, l *leaders) (err error) {
+					if accounts, err = f.compare(ctx, cmd, l, accounts, &result); err != nil {
+						return err
+					}
+					return l.importAccounts(ctx, cmd, accounts)
+				})
 			}
 			if err != nil {
 				return err
 			}
-			result := importResult{Users: []string{}, DryRun: dry}
 			for i := range accounts {
 				result.Users = append(result.Users, accounts[i].AccessKey)
 			}
@@ -89,6 +96,56 @@ Differences from RocketMQ 4.9.8 for all normal users:
   So that replies work, users may publish to the cluster's reply topic. That includes ordinary sends, which RocketMQ checked.
 `
 
+// compare names the existing users that the accounts replace. It returns the accounts without one that would lock the
+// caller out.
+func (f *flags) compare(ctx context.Context, cmd *cobra.Command, l *leaders, accounts []protocol.PlainAccountHeader,
+	result *importResult) (safe []protocol.PlainAccountHeader, _ error) {
+	caller, err := f.Login()
+	if err != nil {
+		return nil, err
+	}
+	types, err := l.userTypes(ctx)
+	if err != nil { // an import needs neither the right to list users nor every broker group
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning: the existing users could not be listed; any with the name of an account is replaced")
+	}
+
+	for _, a := range accounts {
+		was, exists := types[a.AccessKey]
+		isCaller := a.AccessKey == caller.AccessKey && (exists || err != nil)
+		isDemoted := was == admin.UserTypes[true] && !a.Admin
+		if isCaller && (isDemoted || a.SecretKey != caller.SecretKey) {
+			result.Skipped = a.AccessKey
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: account %s is not imported, because it would change the password or type of your own user; "+
+				"import it as another super user\n", command.Plain(a.AccessKey))
+			continue
+		}
+		if exists {
+			result.Replaced = append(result.Replaced, a.AccessKey)
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: user %s exists; the import replaces its password, type and rules\n", command.Plain(a.AccessKey))
+		}
+		safe = append(safe, a)
+	}
+	return safe, nil
+}
+
+// userTypes returns the types of the users, by name. It leaves half of the time for what follows.
+func (l *leaders) userTypes(ctx context.Context) (map[string]string, error) {
+	deadline, _ := ctx.Deadline()
+	ctx, cancel := command.WithTimeout(ctx, time.Until(deadline)/2)
+	defer cancel()
+
+	types := map[string]string{}
+	err := l.Each(ctx, func(ctx context.Context, leader admin.Leader) error {
+		var users protocol.UserList
+		err := leader.Query(ctx, protocol.CodeAuthListUser, &protocol.UserListHeader{}, &users)
+		for _, u := range users {
+			types[u.Username] = u.UserType
+		}
+		return err
+	}).Err()
+	return types, err
+}
+
 // importAccounts creates or updates the accounts.
 func (l *leaders) importAccounts(ctx context.Context, cmd *cobra.Command, accounts []protocol.PlainAccountHeader) error {
 	err := l.change(ctx, func(ctx context.Context, leader admin.Leader) error {
@@ -107,6 +164,8 @@ func (l *leaders) importAccounts(ctx context.Context, cmd *cobra.Command, accoun
 
 // importResult is the JSON output of raftmq acl import.
 type importResult struct {
-	Users  []string `json:"users"`
-	DryRun bool     `json:"dry_run,omitempty"`
+	Users    []string `json:"users"`
+	Replaced []string `json:"replaced,omitempty"` // those of Users that existed
+	Skipped  string   `json:"skipped,omitempty"`  // the caller's account
+	DryRun   bool     `json:"dry_run,omitempty"`
 }

@@ -22,7 +22,8 @@ func NewACL(env command.Environment) *cobra.Command {
 	return command.Group("acl", "Manage access control rules, and turn access control on or off", `  raftmq acl allow shop pub Topic:orders
   raftmq acl check
   raftmq acl on`,
-		newList(env), newPut(env, "allow"), newPut(env, "deny"), newDelete(env), newCheck(env), newSwitch(env, true), newSwitch(env, false), newImport(env))
+		newList(env), newPut(env, "allow"), newPut(env, "deny"), newDelete(env), newCheck(env), newSwitch(env, true), newSwitch(env, false),
+		newImport(env), newCopy(env))
 }
 
 // rule is one as it is listed.

@@ -23,8 +23,15 @@ type application struct {
 	consumes, broadcasts bool
 }
 
+// proxyGroup is the consumer group with which RocketMQ's separate proxies share their clients' heartbeats. Source:
+// HeartbeatSyncer.
+const proxyGroup = "CID_DefaultHeartBeatSyncerTopic"
+
 func (a application) String() string {
 	host, _, _ := net.SplitHostPort(strings.TrimPrefix(a.ClientAddr, "/"))
+	if a.group == proxyGroup {
+		return "the proxy at " + cmp.Or(host, a.ClientAddr)
+	}
 	role := "producer"
 	if a.consumes {
 		role = "consumer"
@@ -91,8 +98,13 @@ var (
 
 const keepPlainClients = "a secure cluster must keep tls.plain_clients"
 
+const keepsOwnOffsets = "and keeps its own offsets: it misses messages unless it gets a raftmq group reset after its move"
+
 // concerns says what the owner of an application should know before it moves.
 func (a application) concerns() (all []string) {
+	if a.group == proxyGroup {
+		return []string{"its clients are not listed; stop it when they have all moved"}
+	}
 	version := strings.NewReplacer("V", "", "_", ".").Replace(protocol.VersionName(a.Version))
 	switch tested := testedOthers[a.Language]; {
 	case tested != "":
@@ -120,7 +132,7 @@ func (a application) concerns() (all []string) {
 		all = append(all, "a fail-over can pause it for 30 s, without floating addresses or a balancer")
 	}
 	if a.broadcasts {
-		all = append(all, "it keeps its own offsets: delete ~/.rocketmq_offsets when it moves")
+		all = append(all, "it broadcasts, "+keepsOwnOffsets)
 	}
 	return all
 }

@@ -21,11 +21,12 @@ const patience = 10 * time.Second
 
 type options struct {
 	Options
-	from   string
-	dryRun bool
-	check  bool
-	finish bool
-	output command.Output
+	from    string
+	dryRun  bool
+	check   bool
+	finish  bool
+	canStop string // sideOld, sideNew or ""
+	output  command.Output
 
 	env command.Environment
 	to  command.Client // the new cluster
@@ -52,6 +53,10 @@ leases and transactions. A count that cannot be determined is reported as unknow
 settings that would be refused, message sizes and the disk space needed. --finish is the last step. It fails while
 the old cluster has clients or anything left to copy. Otherwise it ends the copy and deletes its progress.
 
+--can-stop old makes the check of --finish and changes nothing. --can-stop new is the check for going back: it
+looks for clients of the new cluster, and for messages that only the new cluster has and that are unread, pending
+or dead letters. Both say what they cannot see, and exit with 3 while the cluster is needed.
+
 -c, --dir or --context can replace --to, and then supply TLS and the user for the new cluster only. Otherwise,
 set RAFTMQ_TLS_CA for TLS to the new cluster. For the old one, use --from-tls-ca.
 
@@ -60,6 +65,7 @@ which record the progress of the copy. docs/migration.md describes a complete mi
 		Example: `  raftmq migrate --from 10.0.0.1:9876 --to 10.0.0.10:9876 --dry-run   # what would be copied, or how much is left
   raftmq migrate --from 10.0.0.1:9876 --to 10.0.0.10:9876             # until Ctrl-C
   raftmq migrate --from 10.0.0.1:9876 --to 10.0.0.10:9876 --topic orders --once
+  raftmq migrate --from 10.0.0.1:9876 --to 10.0.0.10:9876 --can-stop old
   raftmq migrate --from 10.0.0.1:9876 --to 10.0.0.10:9876 --finish`,
 		Args: command.Usage(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd) },
@@ -72,6 +78,8 @@ which record the progress of the copy. docs/migration.md describes a complete mi
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show what is left to copy and what would differ, without copying")
 	cmd.Flags().BoolVar(&o.finish, "finish", false, "check that the old cluster is no longer needed, end the copy, and delete its progress")
 	cmd.Flags().BoolVar(&o.check, "check", false, "fail unless nothing is left to copy and nothing waits in the old cluster")
+	cmd.Flags().StringVar(&o.canStop, "can-stop", "", "check whether a `CLUSTER`, old or new, can be stopped without losing a message or a client")
+	cmd.Flags().BoolVar(&o.IgnoreDeadLetters, "ignore-dead-letters", false, "let --can-stop new pass despite dead letters; they are still reported")
 	cmd.Flags().BoolVar(&o.IgnoreGivenUp, "ignore-given-up", false, "do not wait for transactions that the old cluster has given up; they are still reported")
 	cmd.Flags().StringSliceVar(&o.IgnoreBrokers, "ignore-broker", nil, "do not report the broker `NAME` as missing: it has left the old cluster permanently; may be repeated")
 	o.to.AddCluster(cmd, env)
@@ -83,12 +91,25 @@ which record the progress of the copy. docs/migration.md describes a complete mi
 	return cmd
 }
 
-func (o *options) run(cmd *cobra.Command) error {
-	if err := o.output.Check(); err != nil {
-		return err
-	}
-	if o.finish && (o.dryRun || o.Once || len(o.Topics) > 0) {
+func (o *options) checkFlags() error {
+	isPartial := o.dryRun || o.Once || len(o.Topics) > 0
+	switch {
+	case o.finish && isPartial:
 		return command.Usagef("--finish ends the migration of the whole cluster, and cannot be combined with --dry-run, --once or --topic")
+	case o.IgnoreDeadLetters && o.canStop != sideNew:
+		return command.Usagef("--ignore-dead-letters needs --can-stop new; the dead letters of the old cluster are copied")
+	case o.canStop != "" && (isPartial || o.finish):
+		return command.Usagef("--can-stop checks a whole cluster, and cannot be combined with --dry-run, --once, --topic or --finish")
+	}
+	return o.output.Check()
+}
+
+func (o *options) run(cmd *cobra.Command) error {
+	if cmd.Flags().Changed("can-stop") && o.canStop != sideOld && o.canStop != sideNew {
+		return command.Usagef("--can-stop takes old or new, not %q", o.canStop)
+	}
+	if err := o.checkFlags(); err != nil {
+		return err
 	}
 	login, oldLogin, err := o.logins()
 	if err != nil {
@@ -126,6 +147,9 @@ func (o *options) run(cmd *cobra.Command) error {
 	m := NewMirror(from, to, o.Options)
 	ctx, stop := command.WhileWritable(cmd.Context())
 	defer stop()
+	if o.canStop != "" {
+		return o.runCheck(ctx, cmd, m, &login)
+	}
 	work := m.Run
 	switch {
 	case o.finish:
@@ -134,16 +158,36 @@ func (o *options) run(cmd *cobra.Command) error {
 		work = m.Compare
 	}
 	r, err := work(ctx)
-	if errors.Is(err, ErrSame) || errors.Is(err, ErrNoTopic) || errors.Is(err, ErrFinished) {
-		return command.Usagef("%w", err)
-	}
 	if err != nil {
-		return login.Explain(err)
+		return explain(err, &login)
 	}
 	if err := o.output.Print(cmd, r, func() { r.print(cmd.OutOrStdout()); r.printDifferences(cmd.ErrOrStderr()) }); err != nil {
 		return err
 	}
 	return o.outcome(r)
+}
+
+func (o *options) runCheck(ctx context.Context, cmd *cobra.Command, m *Mirror, login *command.Login) error {
+	check := m.CheckOld
+	if o.canStop == sideNew {
+		check = m.CheckNew
+	}
+	c, err := check(ctx)
+	if err != nil {
+		return explain(err, login)
+	}
+
+	if err := o.output.Print(cmd, c, func() { c.print(cmd.OutOrStdout()) }); err != nil {
+		return err
+	}
+	return c.outcome()
+}
+
+func explain(err error, login *command.Login) error {
+	if errors.Is(err, ErrSame) || errors.Is(err, ErrNoTopic) || errors.Is(err, ErrFinished) {
+		return command.Usagef("%w", err)
+	}
+	return login.Explain(err)
 }
 
 // outcome decides the exit code.
@@ -261,7 +305,7 @@ func (r *Report) print(out io.Writer) {
 		command.Table(out, rows)
 	}
 	if r.Delayed > 0 {
-		fmt.Fprintf(out, "\n%d delayed messages are pending in the old cluster; they are copied when they are due\n", r.Delayed)
+		fmt.Fprintf(out, "\n%d messages are pending in the old cluster; they are copied when they are due\n", r.Delayed)
 	}
 	if len(r.Waiting) > 0 {
 		fmt.Fprintln(out, r.waitingLine())

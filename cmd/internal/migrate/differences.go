@@ -71,6 +71,7 @@ func (m *Mirror) Compare(ctx context.Context) (*Report, error) {
 				c.add(differsInClient, a.String(), "%s", concern)
 			}
 		}
+		c.stoppedBroadcasters(old, applications)
 		refused, err := m.carryRetentions(ctx, old, new, p)
 		c.knows("retentions", err)
 		c.found = append(c.found, refused...)
@@ -80,6 +81,17 @@ func (m *Mirror) Compare(ctx context.Context) (*Report, error) {
 	}
 	r.Differences = distinct(c.found)
 	return r, nil
+}
+
+// stoppedBroadcasters names the broadcasting consumer groups that are not among the connected applications.
+func (c *comparison) stoppedBroadcasters(old []broker, connected []application) {
+	for _, b := range old {
+		for _, s := range b.broadcasts {
+			if s.group != proxyGroup && !slices.ContainsFunc(connected, func(a application) bool { return a.consumes && a.group == s.group }) {
+				c.add(differsInClient, "consumer group "+s.group, "it has broadcast topic %s, %s", s.topic, keepsOwnOffsets)
+			}
+		}
+	}
 }
 
 // brokerGroup compares a new broker group with the old brokers whose queues it gets.

@@ -21,7 +21,8 @@
 // still become a message in the old cluster (waiting*.go), and then what is left to copy (measure.go).
 //
 // [Mirror.Compare] says beforehand what would differ (differences.go, clients.go, retention.go), and [Mirror.Finish]
-// ends a migration (finish.go).
+// ends a migration (finish.go). [Mirror.CheckOld] and [Mirror.CheckNew] say whether a cluster can be stopped
+// (check*.go).
 //
 // # Invariants
 //
@@ -29,8 +30,8 @@
 //     and the one that marks a finished migration.
 //  2. A copy names its origin in the property [PropertyOrigin]. Of two numbers, the offsets of Group and the origins
 //     behind them, a mirror finds its place again.
-//  3. A group's offset in the new cluster passes only copies of messages that the group has read in the old one. What
-//     producers sent to the new cluster, and what the group has not read, is never passed over, whoever moved first.
+//  3. A group's offset in the new cluster passes only copies of messages that the group has read in the old one, and
+//     direct messages, which producers sent to the new cluster, that it has read there.
 //  4. The offset of a group that has consumers in the new cluster is never moved forwards.
 //  5. What the new cluster has is not changed, but for offsets and for topics that get more queues.
 //  6. Until a group moves, every message from its old offset on has a copy at or behind its new offset, or is still to

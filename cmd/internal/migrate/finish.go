@@ -20,36 +20,22 @@ var ErrFinished = errors.New("the migration was finished; to copy the old cluste
 // Finish checks that the old cluster is no longer needed, and deletes the consumer groups that hold the progress. A
 // mirror that is still running ends at its next look. Finish can be repeated.
 func (m *Mirror) Finish(ctx context.Context) (*Report, error) {
-	old, _, _, err := m.look(ctx)
+	c, err := m.CheckOld(ctx)
 	if errors.Is(err, ErrFinished) {
 		return m.removeProgress(ctx)
 	} else if err != nil {
 		return nil, err
 	}
-	// The clients first: what one sends before it leaves is then in the report.
-	applications, err := m.applications(ctx, old)
-	switch {
-	case len(applications) > 0:
-		return nil, command.Unhealthyf("the old cluster is still needed: %s is connected to it", reason(applications[0].String()))
-	case errors.Is(err, errNoProducerList):
-		m.warn(err.Error() + ", so an idle one goes unnoticed")
-	case err != nil:
-		return nil, fmt.Errorf("the old cluster: %w", err)
+	if slices.Contains(c.Unseen, unseenProducers) {
+		m.warn(errNoProducerList.Error() + ", so an idle one goes unnoticed")
 	}
-	var r *Report
-	for range 2 { // only a second report shows the sends of a producer that is not listed, which a running mirror copies
-		if r, err = m.Plan(ctx); err != nil {
-			return nil, err
-		}
-		if r.Left+r.Delayed > 0 || r.Arrived != 0 {
-			return nil, command.Unhealthyf("the old cluster is still needed: %s", r.line())
-		}
+	if err := c.outcome(); err != nil {
+		return nil, err
 	}
-	if slices.ContainsFunc(r.queues, func(q measured) bool { return !q.exists }) {
-		return nil, command.Unhealthyf("the new cluster lacks queues of the old one; run raftmq migrate without --finish first")
-	}
+
 	m.opts.Once = true // the consumers may have read on since a mirror last copied their offsets
-	if r, err = m.Run(ctx); err != nil || r.Finished {
+	r, err := m.Run(ctx)
+	if err != nil || r.Finished {
 		return r, err
 	}
 	if !r.complete || r.Left+r.Delayed > 0 {

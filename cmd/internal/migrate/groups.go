@@ -40,10 +40,19 @@ type reading struct {
 
 // carried is what was last carried over of a reading.
 type carried struct {
-	read    offset.Queue // the group's offset in the old queue, or none
-	at      offset.Queue // the corresponding offset in the new queue, which the progress group has too
-	blocked bool         // the message at that offset is one that the group has not read
+	read offset.Queue // the group's offset in the old queue, or none
+	at   offset.Queue // the corresponding offset in the new queue, which the progress group has too
+	next obstacle     // the message at that offset
 }
+
+// obstacle is what keeps a group's offset in the new queue from advancing.
+type obstacle int
+
+const (
+	noObstacle   obstacle = iota
+	unreadCopy            // the group has not read its original in the old cluster
+	unreadDirect          // it was sent to the new cluster, and the group has not read it there
+)
 
 // readings yields every queue of each topic in which a group has an offset, with the group's offset in that queue or
 // none.
@@ -110,15 +119,12 @@ func (m *Mirror) follow(ctx context.Context, old []broker) (failure error) {
 func (m *Mirror) carry(ctx context.Context, l *copier, r reading, read offset.Queue, hasMoved func() (bool, error)) (err error) {
 	was, known := m.carried[r]
 	isUnchanged := known && was.read == read
-	if isUnchanged && (read == none || was.blocked || was.at >= l.state().copies) {
+	if isUnchanged && (read == none || was.next != noObstacle || was.at >= l.state().copies) {
 		return nil
 	}
 	delete(m.carried, r) // after a failure, the progress group says how far this came
 	if !known {
-		if err := l.ensureOffset(ctx, r.group); err != nil {
-			return err
-		}
-		if was.at, _, err = m.to.CommittedOffset(ctx, progressGroup(r.group), l.to); err != nil {
+		if was.at, err = l.lastCarried(ctx, r.group); err != nil {
 			return err
 		}
 	}
@@ -130,7 +136,7 @@ func (m *Mirror) carry(ctx context.Context, l *copier, r reading, read offset.Qu
 			}
 		}
 		from := now.at
-		if now.at, now.blocked, err = l.endOfRead(ctx, from, read); err != nil {
+		if now.at, now.next, err = l.endOfRead(ctx, r.group, from, read); err != nil {
 			return err
 		}
 		if now.at > from {
@@ -143,25 +149,45 @@ func (m *Mirror) carry(ctx context.Context, l *copier, r reading, read offset.Qu
 	return nil
 }
 
-// endOfRead returns the end of the run of copies that begins at from and whose originals lie before read. blocked says
-// that another message ends it.
-func (l *copier) endOfRead(ctx context.Context, from, read offset.Queue) (end offset.Queue, blocked bool, err error) {
+// lastCarried returns the offset that was last carried over. A group without an offset in the new queue starts anew,
+// whatever its progress group says.
+func (l *copier) lastCarried(ctx context.Context, group string) (offset.Queue, error) {
+	if existed, err := l.ensureOffset(ctx, group); err != nil || !existed {
+		return 0, err
+	}
+	at, _, err := l.m.to.CommittedOffset(ctx, progressGroup(group), l.to)
+	return at, err
+}
+
+// endOfRead returns the end of the run of messages that begins at from and that a group has read: copies whose
+// originals lie before read, and direct messages before the group's own offset in the new queue.
+func (l *copier) endOfRead(ctx context.Context, group string, from, read offset.Queue) (end offset.Queue, next obstacle, err error) {
 	is := l.state()
 	end = max(from, is.copies)
 	unscanned := is.copies
 	if is.latest.count > 0 {
 		unscanned = is.latest.at
 	}
-	err = scan(ctx, l.m.copies, l.to, from, unscanned, func(m *message.Message) bool {
-		if o := origin(m, originOf(l.from)); o == none || o >= read {
-			end, blocked = m.QueueOffset, true
+	var own offset.Queue
+	if from < unscanned {
+		if own, _, err = l.m.to.CommittedOffset(ctx, group, l.to); err != nil {
+			return from, noObstacle, err
 		}
-		return !blocked
-	})
-	if s := is.latest; !blocked && s.count > 0 && read < s.origin+s.count {
-		end, blocked = max(from, s.at, s.at+read-s.origin), true
 	}
-	return end, blocked, err
+
+	err = scan(ctx, l.m.copies, l.to, from, unscanned, func(m *message.Message) bool {
+		switch o := origin(m, originOf(l.from)); {
+		case o >= read:
+			end, next = m.QueueOffset, unreadCopy
+		case o == none && m.QueueOffset >= own:
+			end, next = m.QueueOffset, unreadDirect
+		}
+		return next == noObstacle
+	})
+	if s := is.latest; next == noObstacle && s.count > 0 && read < s.origin+s.count {
+		end, next = max(from, s.at, s.at+read-s.origin), unreadCopy
+	}
+	return end, next, err
 }
 
 // advance moves a group forwards to an offset of the new queue, unless it is further or has consumers there.
@@ -197,11 +223,11 @@ func consumers(ctx context.Context, c *client.Client, group string, q client.Que
 	var list protocol.ConsumerList
 	err = ask(ctx, c, addr, protocol.CodeGetConsumerListByGroup, &protocol.ConsumerGroupHeader{ConsumerGroup: group}, &list)
 	var refused *client.ResponseError
-	switch nobody := protocol.RemarkNoConsumers(group); {
+	switch noConsumers := protocol.RemarkNoConsumers(group); {
 	case !errors.As(err, &refused):
-	case refused.Remark == nobody:
+	case refused.Remark == noConsumers:
 		return 0, nil
-	case strings.HasPrefix(refused.Remark, nobody+":"): // a raftmq broker that has just started knows a consumer, but perhaps not all
+	case strings.HasPrefix(refused.Remark, noConsumers+":"): // a raftmq broker that has just started knows a consumer, but perhaps not all
 		return 1, nil
 	}
 	if err != nil {

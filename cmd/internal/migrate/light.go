@@ -44,7 +44,14 @@ func (m *Mirror) askForLightQueues(ctx context.Context, addr, topic string) (boo
 	return support.enabled || page.Total > 0, err
 }
 
-func (m *Mirror) lightSupportOf(ctx context.Context, addr string) (support lightSupport, err error) {
+// lightSupportOf asks a broker once, however many copiers begin together: RocketMQ 5 walks its whole timer wheel for
+// each request for its runtime information.
+func (m *Mirror) lightSupportOf(ctx context.Context, addr string) (lightSupport, error) {
+	support, err, _ := m.lightRequests.Do(addr, func() (any, error) { return m.loadLightSupport(ctx, addr) })
+	return support.(lightSupport), err
+}
+
+func (m *Mirror) loadLightSupport(ctx context.Context, addr string) (support lightSupport, err error) {
 	if known, ok := m.lightSupport.Load(addr); ok {
 		return known.(lightSupport), nil
 	}

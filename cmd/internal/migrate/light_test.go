@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/raftmq/raftmq/internal/admin/lightadmin"
@@ -28,6 +29,29 @@ func TestTopicIsCopiedWholeIfItMayHaveLightQueues(t *testing.T) {
 			t.Errorf("%s: %t, %v", name, got, err)
 		}
 	}
+}
+
+func TestCostlyRequestsDoNotGrowWithTheQueues(t *testing.T) {
+	old, new := startRocketMQ(t), startOne(t)
+	requests := map[int32]int{}
+	old.change(func() {
+		old.groups = []string{"billing"}
+		old.before = func(code int32) { requests[code]++ }
+		for i := range 50 {
+			old.store(fmt.Sprint("T", i), 0, "read")
+			old.commit("billing", fmt.Sprint("T", i), 1)
+		}
+		old.holds = func() bool { return true }
+	})
+	once(t, old.Client, new.Client)
+
+	old.change(func() {
+		for _, code := range []int32{protocol.CodeGetBrokerRuntimeInfo, protocol.CodeGetBrokerConfig} {
+			if requests[code] != 3 {
+				t.Errorf("%d requests with code %d, want one for the copiers and two for the report", requests[code], code)
+			}
+		}
+	})
 }
 
 func TestMessageForSeveralLightQueuesIsSentAlone(t *testing.T) {

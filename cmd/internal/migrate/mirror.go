@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/singleflight"
+
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/offset"
@@ -39,6 +41,8 @@ type Options struct {
 	Once bool
 	// IgnoreGivenUp leaves transactions that the old cluster has given up out of [Report.Delayed].
 	IgnoreGivenUp bool
+	// IgnoreDeadLetters lets [Mirror.CheckNew] pass although the new cluster has dead letters of its own.
+	IgnoreDeadLetters bool
 	// IgnoreBrokers have left the old cluster for good, and are not reported as missing.
 	IgnoreBrokers []string
 	// Report is called with how far it is, every ten seconds.
@@ -57,7 +61,9 @@ var (
 type Mirror struct {
 	from, to          *client.Client
 	originals, copies *client.PullConsumer
-	lightSupport      sync.Map // by the address of an old broker
+	lightSupport      sync.Map           // by the address of an old broker
+	lightRequests     singleflight.Group // likewise
+	boundsSlots       sync.Map           // by the name of an old broker: a channel with room for boundsAtOnce
 	opts              Options
 	finished          atomic.Bool // a look has found finishedGroup
 
@@ -132,10 +138,10 @@ func (m *Mirror) look(ctx context.Context) (old, new []broker, p *plan, err erro
 	if new, err = read(ctx, m.to, false); err != nil {
 		return nil, nil, nil, fmt.Errorf("the new cluster: %w", err)
 	}
+	if err := checkDistinct(old, new); err != nil {
+		return nil, nil, nil, err
+	}
 	for _, b := range old {
-		if slices.ContainsFunc(new, func(n broker) bool { return n.addr == b.addr }) {
-			return nil, nil, nil, fmt.Errorf("%w: broker %s is at %s in both", ErrSame, b.name, b.addr)
-		}
 		if b.progressGroups[finishedGroup] {
 			m.finished.Store(true)
 			return nil, nil, nil, ErrFinished
@@ -150,6 +156,15 @@ func (m *Mirror) look(ctx context.Context) (old, new []broker, p *plan, err erro
 	}
 	p = planFor(old, new, topics)
 	return old, new, p, p.checkPriorities(old)
+}
+
+func checkDistinct(old, new []broker) error {
+	for _, b := range old {
+		if slices.ContainsFunc(new, func(n broker) bool { return n.addr == b.addr }) {
+			return fmt.Errorf("%w: broker %s is at %s in both", ErrSame, b.name, b.addr)
+		}
+	}
+	return nil
 }
 
 // Run mirrors until ctx ends or the migration is finished, or with Once until all is copied. What fails later than at
@@ -197,14 +212,8 @@ func (m *Mirror) keepUp(ctx context.Context, copiers *sync.WaitGroup, old []brok
 		if m.opts.Once && err == nil && reached && m.reached() { // following an offset reset may have rewound a copier
 			return old, true
 		}
-		pause := followEvery
-		if m.opts.Once && err == nil {
-			pause = pauseMin
-		}
-		select {
-		case <-ctx.Done():
+		if !m.pause(ctx, m.opts.Once && err == nil) {
 			return old, false
-		case <-time.After(pause):
 		}
 		if time.Since(looked) >= lookEvery || err != nil { // after an error, a broker may have a new leader
 			looked = time.Now()
@@ -214,6 +223,22 @@ func (m *Mirror) keepUp(ctx context.Context, copiers *sync.WaitGroup, old []brok
 		}
 	}
 	return old, false
+}
+
+// pause waits for followEvery, or with untilReached at most until every queue was copied to its end. It returns false
+// if ctx has ended.
+func (m *Mirror) pause(ctx context.Context, untilReached bool) bool {
+	for range followEvery / pauseMin {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-time.After(pauseMin):
+		}
+		if untilReached && m.reached() {
+			break
+		}
+	}
+	return true
 }
 
 // reportOften calls Options.Report until ctx ends. It has a goroutine of its own, so that a broker that is slow to
@@ -263,6 +288,7 @@ func (m *Mirror) start(ctx context.Context, before []broker) ([]broker, error) {
 	if err != nil {
 		return before, err
 	}
+	m.recheck(new)
 	if err := p.make(ctx, m.to, new); err != nil {
 		return before, fmt.Errorf("the new cluster: %w", err)
 	}
@@ -277,6 +303,38 @@ func (m *Mirror) start(ctx context.Context, before []broker) ([]broker, error) {
 		}
 	}
 	return old, nil
+}
+
+// recheck repeats the work that a change in the new cluster has outdated. The queues of a deleted topic are copied
+// again. An offset is carried over again if it was deleted with its topic or consumer group, or if it waits at a direct
+// message, which the group may have read by now.
+func (m *Mirror) recheck(new []broker) {
+	byName := map[string]broker{}
+	for _, b := range new {
+		byName[b.name] = b
+	}
+	hasTopic := func(q client.Queue) bool {
+		_, ok := byName[q.Broker].topics[q.Topic]
+		return ok
+	}
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, l := range m.copiers {
+		if is := l.state(); is.begun && !hasTopic(l.to) {
+			l.rewind(max(is.floor, is.first))
+		}
+	}
+
+	for r, was := range m.carried {
+		to := m.copiers[r.queue].to
+		if _, hasGroup := byName[to.Broker].groups[r.group]; !hasGroup || !hasTopic(to) {
+			delete(m.carried, r)
+		} else if was.next == unreadDirect {
+			was.next = noObstacle
+			m.carried[r] = was
+		}
+	}
 }
 
 // makeOwnGroup creates Group on the brokers of both clusters that lack it.

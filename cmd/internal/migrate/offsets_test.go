@@ -167,7 +167,25 @@ func TestOffsets(t *testing.T) {
 				})
 			}
 		},
-		"RandomHistory": randomHistory,
+		"SecondMove": func(t *testing.T, old, new *cluster, topic string, run func()) {
+			old.reads("b", topic, 2)
+			run()
+			new.send(topic, "direct")
+			new.reads("a", topic, 3) // b goes back without it
+			old.send(topic, "5", "6")
+			old.reads("a", topic, 5)
+			old.reads("b", topic, 5)
+			run()
+			run()
+			new.has("a", topic, "6")
+			new.has("b", topic, "direct", "5", "6")
+
+			old.reads("a", topic, 3)
+			run()
+			new.has("a", topic, "4", "direct", "5", "6")
+		},
+		"ChangesInTheNewCluster": changesInTheNewCluster,
+		"RandomHistory":          randomHistory,
 	}
 	for _, name := range slices.Sorted(maps.Keys(tests)) { // they share the clusters and the consumer groups
 		t.Run(name, func(t *testing.T) {
@@ -178,6 +196,41 @@ func TestOffsets(t *testing.T) {
 			tests[name](t, old, new, name, func() { once(t, old.Client, new.Client, name) })
 		})
 	}
+}
+
+// changesInTheNewCluster takes the steps of one running mirror, without its pauses.
+func changesInTheNewCluster(t *testing.T, old, new *cluster, topic string, _ func()) {
+	m := NewMirror(old.Client, new.Client, Options{Topics: []string{topic}})
+	var copiers sync.WaitGroup
+	t.Cleanup(copiers.Wait)
+	settles := func(want ...string) {
+		t.Helper()
+		harness.Eventually(t, fmt.Sprint("a has to read ", want), func() bool {
+			brokers, err := m.start(t.Context(), nil)
+			harness.Must(t, err)
+			m.launch(t.Context(), &copiers, brokers)
+			return m.reached() && m.catchUp(t.Context(), brokers) == nil && slices.Equal(bodies(new.unread("a", topic)), want)
+		})
+		new.has("a", topic, want...)
+	}
+	settles("3", "4")
+	old.reads("a", topic, 3)
+	settles("4")
+
+	new.run("group delete a --yes")
+	settles("4")
+
+	new.send(topic, "direct")
+	old.send(topic, "5", "6")
+	old.reads("a", topic, 5)
+	settles("direct", "5", "6")
+	new.reads("a", topic, 3)
+	settles("6")
+
+	new.run("topic delete " + topic + " --yes")
+	old.send(topic, "7")
+	harness.Eventually(t, "the copy is refused", func() bool { return m.copier(old.queue(topic)).state().trouble != nil })
+	settles("6", "7")
 }
 
 var seed = flag.Uint64("seed", 1, "seed of TestOffsets/RandomHistory")

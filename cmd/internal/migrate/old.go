@@ -21,6 +21,7 @@ type broker struct {
 	groups         map[string]protocol.SubscriptionGroupConfig
 	progressGroups map[string]bool                  // the mirror's own consumer groups
 	offsets        map[subscription]map[int32]int64 // of the old cluster only
+	broadcasts     []subscription                   // of broadcasting consumers, running or not; RocketMQ 5 records them among the offsets
 }
 
 // subscription is a group with one of its topics.
@@ -93,6 +94,7 @@ func isOwn(group string) bool {
 // After an error b.offsets is nil.
 func (b *broker) readOffsets(ctx context.Context, c *client.Client) (err error) {
 	b.offsets = map[subscription]map[int32]int64{}
+	b.broadcasts = nil
 	defer func() {
 		if err != nil {
 			b.offsets = nil
@@ -110,6 +112,10 @@ func (b *broker) readOffsets(ctx context.Context, c *client.Client) (err error) 
 		topic, group, _ := strings.Cut(key, "@")
 		if _, ok := b.groups[group]; ok || group == Group { // those of deleted groups stay in the table
 			b.offsets[subscription{topic, group}] = queues
+		}
+		group, broadcasts := strings.CutSuffix(group, "@broadcast") // Source: BroadcastOffsetManager
+		if _, ok := b.groups[group]; ok && broadcasts {
+			b.broadcasts = append(b.broadcasts, subscription{topic, group})
 		}
 	}
 	return nil

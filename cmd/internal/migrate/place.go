@@ -34,7 +34,7 @@ func (l *copier) begin(ctx context.Context, groups map[string]offset.Queue, note
 	}
 	if !resumed {
 		for group := range groups {
-			if err := l.ensureOffset(ctx, group); err != nil {
+			if _, err := l.ensureOffset(ctx, group); err != nil {
 				return err
 			}
 		}
@@ -55,15 +55,15 @@ func (l *copier) begin(ctx context.Context, groups map[string]offset.Queue, note
 
 // ensureOffset gives a group that has no offset in the new queue that of the oldest message. Without an offset, its
 // consumers would start at the end.
-func (l *copier) ensureOffset(ctx context.Context, group string) error {
+func (l *copier) ensureOffset(ctx context.Context, group string) (existed bool, err error) {
 	if _, found, err := l.m.to.CommittedOffset(ctx, group, l.to); err != nil || found {
-		return err
+		return found, err
 	}
 	oldest, err := l.m.to.MinOffset(ctx, l.to)
 	if err != nil {
-		return err
+		return false, err
 	}
-	return l.m.to.CommitOffset(ctx, group, l.to, oldest)
+	return false, l.m.to.CommitOffset(ctx, group, l.to, oldest)
 }
 
 // locate finds where the copy goes on if it has begun, which resumed says, and else where it begins. It changes
@@ -91,10 +91,7 @@ func (l *copier) locate(ctx context.Context, groups map[string]offset.Queue, not
 // beginning is the place of a copy that begins now: the first message that one of the groups has not read. A queue
 // without groups is copied whole: dead letters, and what is read by clients that keep their own offsets.
 func (l *copier) beginning(ctx context.Context, groups map[string]offset.Queue) (p place, err error) {
-	if p.first, err = l.m.from.MinOffset(ctx, l.from); err != nil {
-		return p, err
-	}
-	if p.end, err = l.m.from.MaxOffset(ctx, l.from); err != nil {
+	if p.first, p.end, err = l.oldBounds(ctx); err != nil {
 		return p, err
 	}
 	p.next = p.first
@@ -113,6 +110,22 @@ func (l *copier) beginning(ctx context.Context, groups map[string]offset.Queue) 
 	}
 	p.floor, p.rewound = p.next, none
 	return p, nil
+}
+
+// boundsAtOnce limits the copiers that ask one old broker for the bounds of their queues. RocketMQ answers in its 16
+// threads for admin requests, which its other clients need too.
+const boundsAtOnce = 8
+
+func (l *copier) oldBounds(ctx context.Context) (first, end offset.Queue, err error) {
+	shared, _ := l.m.boundsSlots.LoadOrStore(l.from.Broker, make(chan struct{}, boundsAtOnce))
+	slots := shared.(chan struct{})
+	slots <- struct{}{}
+	defer func() { <-slots }()
+
+	if first, err = l.m.from.MinOffset(ctx, l.from); err == nil {
+		end, err = l.m.from.MaxOffset(ctx, l.from)
+	}
+	return first, end, err
 }
 
 // findLastCopy reads the new queue from the noted place to end, because the last copy may be later than the note. The

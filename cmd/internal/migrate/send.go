@@ -50,6 +50,19 @@ func originBroker(m *message.Message, topic string) string {
 	return ""
 }
 
+// originalOf returns the position of the old cluster from which m, or the message that m repeats, was copied.
+func originalOf(m *message.Message) (q client.Queue, at offset.Queue, ok bool) {
+	value, _ := message.Property(m.Properties, PropertyOrigin)
+	parts := strings.Split(value, "@")
+	if len(parts) < 4 {
+		return q, none, false
+	}
+	id, _ := strconv.ParseInt(parts[len(parts)-2], 10, 32) // origin rejects what is no number
+	q = client.Queue{Topic: parts[0], Broker: originBroker(m, parts[0]), ID: int32(id)}
+	at = origin(m, originOf(q))
+	return q, at, at != none
+}
+
 // rewoundTo returns the value of propertyRewound, or none.
 func rewoundTo(m *message.Message) offset.Queue {
 	value, _ := message.Property(m.Properties, propertyRewound)
@@ -119,7 +132,7 @@ func send(ctx context.Context, c *client.Client, some []*message.Message, from, 
 	h := &protocol.SendMessageHeader{
 		ProducerGroup:         Group,
 		Topic:                 to.Topic,
-		DefaultTopic:          message.AutoCreateKey,
+		DefaultTopic:          to.Topic, // no template: a deleted topic must stay missing until Mirror.recheck sees that
 		DefaultTopicQueueNums: 8,
 		QueueID:               to.ID,
 		BrokerName:            to.Broker,

@@ -16,21 +16,7 @@ import (
 func TestWhatWaitsInRaftmq(t *testing.T) {
 	old, new := startTwo(t)
 	old.create("orders", "billing")
-	send := func(properties map[string]string, level int) {
-		t.Helper()
-		m := &client.Message{Topic: "orders", Body: []byte("later"), Properties: properties, DelayLevel: level}
-		if _, err := old.NewProducer(client.ProducerOptions{}).SendTo(t.Context(), old.queue("orders"), m); err != nil {
-			t.Fatal(err)
-		}
-	}
-	send(nil, 18)
-	send(map[string]string{message.PropertyTimerDelaySec: "86400"}, 0)
-	half := &protocol.SendMessageHeader{ProducerGroup: "shop", Topic: "orders", DefaultTopic: message.AutoCreateKey, SysFlag: message.FlagPrepared,
-		Properties: message.EncodeProperties(message.KeyValue{Name: message.PropertyTransaction, Value: "true"},
-			message.KeyValue{Name: message.PropertyProducerGroup, Value: "shop"})}
-	if _, err := old.Invoke(t.Context(), leader(t, old), protocol.CodeSendMessageV2, half, []byte("half")); err != nil {
-		t.Fatal(err)
-	}
+	old.sendPending("orders")
 	old.reads("billing", "orders", 0)
 	old.send("orders", "being consumed")
 	old.holdsMessages("billing", "orders")
@@ -38,6 +24,27 @@ func TestWhatWaitsInRaftmq(t *testing.T) {
 	r := mirror(t, old, new, "--once")
 	if want := []Waiting{{kindDelivering, 1}, {kindOpen, 1}, {kindTimed, 1}, {kindDelayed, 1}}; !slices.Equal(r.Waiting, want) || r.Delayed != 4 || r.Left != 0 {
 		t.Errorf("%s; waiting: %v, want %v", r.line(), r.Waiting, want)
+	}
+}
+
+// sendPending sends a delayed, a scheduled and a half message.
+func (c *cluster) sendPending(topic string) {
+	t := c.t
+	t.Helper()
+	send := func(properties map[string]string, level int) {
+		t.Helper()
+		m := &client.Message{Topic: topic, Body: []byte("later"), Properties: properties, DelayLevel: level}
+		if _, err := c.NewProducer(client.ProducerOptions{}).SendTo(t.Context(), c.queue(topic), m); err != nil {
+			t.Fatal(err)
+		}
+	}
+	send(nil, 18)
+	send(map[string]string{message.PropertyTimerDelaySec: "86400"}, 0)
+	half := &protocol.SendMessageHeader{ProducerGroup: "shop", Topic: topic, DefaultTopic: message.AutoCreateKey, SysFlag: message.FlagPrepared,
+		Properties: message.EncodeProperties(message.KeyValue{Name: message.PropertyTransaction, Value: "true"},
+			message.KeyValue{Name: message.PropertyProducerGroup, Value: "shop"})}
+	if _, err := c.Invoke(t.Context(), leader(t, c), protocol.CodeSendMessageV2, half, []byte("half")); err != nil {
+		t.Fatal(err)
 	}
 }
 

@@ -99,7 +99,7 @@ var commands = []command{
 	{"deleteAcl", "Delete a user's rules", "(-b ADDR | -c CLUSTER) -s SUBJECT [-r RESOURCE]", everywhere(deleteACL)},
 	{"getAcl", "Show a user's rules", "(-b ADDR | -c CLUSTER) -s SUBJECT", getACL},
 	{"listAcl", "List access control rules", "(-b ADDR | -c CLUSTER) [-s SUBJECT] [-r RESOURCE]", listACL},
-	{"copyUser", "Copy users to another broker, from one that returns their passwords", "-f ADDR -t ADDR [-u USERS]", copyUser},
+	{"copyUser", "Copy users to another broker with the same login; otherwise use raftmq acl copy", "-f ADDR -t ADDR [-u USERS]", copyUser},
 	{"copyAcl", "Copy rules from one broker to another", "-f ADDR -t ADDR [-s SUBJECTS]", copyACL},
 }
 

@@ -28,7 +28,7 @@ var unreadInStore = []unread{
 	{"config/topics", "topics in RocksDB are not read; create them with mqadmin updateTopic"},
 	{"config/subscriptionGroups", "consumer groups in RocksDB are not read; create them with mqadmin updateSubGroup"},
 	{"config/metadata", "topics and consumer groups in RocksDB are not read; create them with mqadmin updateTopic and updateSubGroup"},
-	{"config/users", "users are not read; raftmq mqadmin copyUser copies them from a running RocketMQ"},
+	{"config/users", "users are not read; raftmq acl copy copies them from a running RocketMQ"},
 	{"config/acls", "access rules are not read; raftmq mqadmin copyAcl copies them from a running RocketMQ"},
 }
 

@@ -1,0 +1,233 @@
+package migrate
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/remoting/message"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+// CheckNew says whether the new cluster has a client, or a message that would be lost with it. Nothing is copied back,
+// so those are all pending and unread messages, except copies whose originals the old cluster still has. It changes
+// nothing.
+func (m *Mirror) CheckNew(ctx context.Context) (*Check, error) {
+	old, err := read(ctx, m.from, true)
+	if err != nil {
+		return nil, fmt.Errorf("the old cluster: %w", err)
+	}
+	new, err := read(ctx, m.to, true)
+	if err != nil {
+		return nil, fmt.Errorf("the new cluster: %w", err)
+	}
+	if err := checkDistinct(old, new); err != nil {
+		return nil, err
+	}
+
+	back := NewMirror(m.to, m.from, Options{})
+	c, err := back.checkClients(ctx, sideNew, new)
+	if err != nil {
+		return nil, err
+	}
+	l := &leftovers{
+		back:      back,
+		old:       old,
+		originals: map[client.Queue]offset.Range{},
+		readers:   map[string]map[string]bool{},
+		unread:    map[subscription]int64{},
+		unseen:    map[string]string{},
+	}
+	waiting := back.census.count(ctx, new) // after the offsets and before the queues, in the order in which a message moves
+	if err := l.count(ctx, new); err != nil {
+		waiting.unknown = append(waiting.unknown, "unread messages: "+err.Error())
+	}
+
+	r := &Report{Delayed: int64(len(waiting.unknown))}
+	r.addWaiting(waiting, m.opts.IgnoreGivenUp)
+	l.addTo(c, m.opts.IgnoreDeadLetters)
+	c.addPending(r, m.opts.IgnoreGivenUp)
+	return c, nil
+}
+
+// nobody stands for the reader of a topic that has no consumer group.
+const nobody = ""
+
+// leftovers counts the unread messages that only the new cluster has.
+type leftovers struct {
+	back      *Mirror // from the new cluster to the old one; it never runs
+	old       []broker
+	originals map[client.Queue]offset.Range // what the old queues hold, as far as they were asked
+	readers   map[string]map[string]bool    // the consumer groups of each topic, in either cluster
+	unread    map[subscription]int64
+	unseen    map[string]string // by topic: its readers that have no offsets in its queues
+}
+
+func (l *leftovers) count(ctx context.Context, new []broker) error {
+	if err := l.findReaders(ctx, new); err != nil {
+		return err
+	}
+
+	now, err := read(ctx, l.back.from, false) // a retry or a dead letter may have created its topic meanwhile
+	if err != nil {
+		return err
+	}
+	if !slices.EqualFunc(new, now, func(a, b broker) bool { return a.addr == b.addr }) {
+		return fmt.Errorf("the leaders at %s changed during the check", strings.Join(l.back.from.NameServers(), ";"))
+	}
+	for i := range new {
+		for topic := range now[i].topics {
+			if err := l.countTopic(ctx, &source{census: l.back.census, broker: &new[i]}, topic); err != nil {
+				return fmt.Errorf("topic %s on broker group %s: %w", topic, new[i].name, err)
+			}
+		}
+	}
+
+	absent, err := l.back.from.Admin().Absent(ctx, "")
+	if len(absent) > 0 {
+		return fmt.Errorf("broker group %s is not registered", strings.Join(absent, ", "))
+	}
+	return err
+}
+
+// findReaders includes the consumer groups that have not moved, and those that have subscribed but committed nothing.
+func (l *leftovers) findReaders(ctx context.Context, new []broker) error {
+	for _, b := range slices.Concat(l.old, new) {
+		for s := range b.offsets {
+			if s.group != Group {
+				l.addReader(s)
+			}
+		}
+	}
+
+	leaders, err := admin.Registered(ctx, l.back.from, "")
+	if err != nil {
+		return err
+	}
+	for _, group := range names(new, func(b *broker) map[string]protocol.SubscriptionGroupConfig { return b.groups }) {
+		subscriptions, err := leaders.Subscriptions(ctx, group)
+		if err != nil {
+			return fmt.Errorf("consumer group %s: %w", group, err)
+		}
+		l.addReader(subscription{message.RetryTopic(group), group})
+		for _, s := range subscriptions.All {
+			if s.Model == "BROADCASTING" {
+				delete(l.readers[s.Topic], group)
+				l.unseen[s.Topic] = "broadcasting consumers"
+			} else {
+				l.addReader(subscription{s.Topic, group})
+			}
+		}
+	}
+	return nil
+}
+
+func (l *leftovers) addReader(s subscription) {
+	if l.readers[s.topic] == nil {
+		l.readers[s.topic] = map[string]bool{}
+	}
+	l.readers[s.topic][s.group] = true
+}
+
+func (l *leftovers) countTopic(ctx context.Context, b *source, topic string) error {
+	if has, err := l.back.askForLightQueues(ctx, b.addr, topic); err != nil {
+		return err
+	} else if has {
+		l.unseen[topic] = "consumers of light queues or lite topics"
+	}
+	groups := slices.Collect(maps.Keys(l.readers[topic]))
+	if len(groups) == 0 && l.unseen[topic] == "" {
+		groups = []string{nobody}
+	}
+
+	queues, err := b.queues(ctx, topic)
+	if err != nil {
+		return err
+	}
+	for id, held := range queues {
+		next := map[string]offset.Queue{}
+		for _, group := range groups {
+			next[group] = max(held.Min, offset.Queue(b.broker.offsets[subscription{topic, group}][id]))
+		}
+		if err := l.countQueue(ctx, b.queue(topic, id), next, held.Max); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// countQueue reads a queue once for all consumer groups, of which next has the offsets.
+func (l *leftovers) countQueue(ctx context.Context, q client.Queue, next map[string]offset.Queue, end offset.Queue) error {
+	from := end
+	for _, at := range next {
+		from = min(from, at)
+	}
+	_, hasNoReader := next[nobody]
+
+	var failure error
+	err := scan(ctx, l.back.census.reader, q, from, end, func(m *message.Message) bool {
+		original, at, isSafe := originalOf(m)
+		mayExpire := hasNoReader && original.Topic == q.Topic // as it would have without a migration
+		if isSafe && !mayExpire {
+			isSafe, failure = l.oldHas(ctx, original, at)
+		}
+		for group, first := range next {
+			if !isSafe && m.QueueOffset >= first {
+				l.unread[subscription{q.Topic, group}]++
+			}
+		}
+		return failure == nil
+	})
+	if failure != nil {
+		return fmt.Errorf("the old cluster: %w", failure)
+	}
+	return err
+}
+
+// oldHas reports whether the old cluster still has a message.
+func (l *leftovers) oldHas(ctx context.Context, q client.Queue, at offset.Queue) (has bool, err error) {
+	held, known := l.originals[q]
+	if !known || (held.Max > 0 && at >= held.Max) { // a running mirror may have copied it since
+		i := slices.IndexFunc(l.old, func(b broker) bool { return b.name == q.Broker })
+		if i < 0 || l.old[i].topics[q.Topic].ReadQueueNums <= q.ID {
+			return false, nil
+		}
+		b := source{census: newCensus(l.back.to), broker: &l.old[i]}
+		if held, err = b.bounds(ctx, q.Topic, q.ID); err != nil {
+			return false, err
+		}
+		l.originals[q] = held
+	}
+	return held.Min <= at && at < held.Max, nil
+}
+
+func (l *leftovers) addTo(c *Check, ignoreDeadLetters bool) {
+	var needs []Need
+	for s, count := range l.unread {
+		n := Need{Kind: needUnread, Count: count}
+		switch owner, isDead := strings.CutPrefix(s.topic, message.DLQPrefix); {
+		case s.group != nobody:
+			n.Text = "consumer group " + s.group + " has unread messages in topic " + s.topic
+		case isDead:
+			n.Kind = needDead
+			n.Text = "consumer group " + owner + " has dead letters"
+			n.Ignored = ignoreDeadLetters
+		default:
+			n.Text = "no consumer group has read topic " + s.topic
+		}
+		needs = append(needs, n)
+	}
+	slices.SortFunc(needs, func(a, b Need) int { return strings.Compare(a.Text, b.Text) })
+	for _, n := range needs {
+		c.add(n)
+	}
+
+	for _, topic := range slices.Sorted(maps.Keys(l.unseen)) {
+		c.Unseen = append(c.Unseen, "what "+l.unseen[topic]+" have read of topic "+topic)
+	}
+}
