@@ -46,6 +46,32 @@ func TestOrderedPopWaitsForTheMessageGroup(t *testing.T) {
 	})
 }
 
+// A pop stays parked when its client has given up and repeated the attempt. The two name different queues here, so that
+// either may be served first.
+func TestAnAbandonedPopLeavesTheMessagesOfItsRepetition(t *testing.T) {
+	three(t, func(t *testing.T, g *testGroup, leader int) {
+		push := func(attempt string, queue int) protocol.Fields {
+			return popFields("g", "T", "order", true, "onePerMessageGroup", true, protocol.FieldInstance, "one",
+				"attemptId", attempt, "queueId", queue, "invisibleTime", 600_000)
+		}
+		g.send(leader, "T", 1, "", "first", protocol.Success)
+		for round := range 40 {
+			g.pop(leader, push("", -1)) // takes what is left
+			attempt := fmt.Sprint(round)
+			abandoned := g.popLater(leader, push(attempt, -1))
+			repeated := g.popLater(leader, push(attempt, 0))
+
+			g.send(leader, "T", 0, "", "job", protocol.Success)
+			g.pass(time.Second)
+			g.send(leader, "T", 1, "__SHARDINGKEY\x01"+attempt+"\x02", "wakes the other pop", protocol.Success)
+			<-abandoned
+			got := <-repeated
+			g.wantPopped("the repetition", got, "job/0")
+			g.ack(leader, "g", "T", got[0], protocol.Success)
+		}
+	})
+}
+
 // TestAnOrderedGroupGoesBack: messages that were done come again after a lower offset was committed, and after the
 // group was deleted and begins anew.
 func TestAnOrderedGroupGoesBack(t *testing.T) {
