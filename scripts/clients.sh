@@ -5,7 +5,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 targets=(test/compat/target test/compat/java/target test/compat/v5/target console/web/node_modules)
-sources=(test/compat/{java,cpp,node} test/compat/v5/{java,node,python} examples/{junit,pytest} scripts/compat-*.sh scripts/peers/rocketmq console/web/package*.json)
+sources=(test/compat/{java,cpp,node} test/compat/v5/{java,java-5.0.7,node,python} examples/{junit,pytest} scripts/compat-*.sh scripts/peers/rocketmq console/web/package*.json)
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/raftmq/clients
 kept=$cache/$(git ls-files -zco --exclude-standard "${sources[@]}" | xargs -0 sha256sum | sha256sum | cut -c1-16)
 if [ -d "$kept" ]; then

@@ -5,7 +5,7 @@
 #   compat-v5.sh CLIENT ENDPOINT    runs; ENDPOINT is the address of a member's gRPC port
 #   compat-v5.sh all build          fetches and builds all that the tests need by default
 #
-# CLIENT is go, java, node, python or rust. The last one needs cargo and protoc, and minutes to build.
+# CLIENT is go, java, java-5.0.7, node, python or rust. The last one needs cargo and protoc, and minutes to build.
 # "rocketmq build" fetches RocketMQ's proxy; "junit build" and "pytest build" prepare those examples.
 # REQUEST_TIMEOUT is the clients' timeout in seconds (default 3, as their own); rust ignores it.
 # ROCKETMQ_ACCESS_KEY and ROCKETMQ_SECRET_KEY, if set, are the credentials of the client.
@@ -15,7 +15,7 @@ set -euo pipefail
 client=$1 endpoint=$2
 if [ "$*" = "all build" ]; then
   status=0
-  for client in go java node python rocketmq junit pytest; do "$0" "$client" build || status=$?; done
+  for client in go java java-5.0.7 node python rocketmq junit pytest; do "$0" "$client" build || status=$?; done
   exit "$status"
 fi
 drivers=$(cd "$(dirname "$0")/../test/compat/v5" && pwd)
@@ -35,7 +35,7 @@ built() {
 
 case $client in
 go) (cd "$drivers" && built "go go.mod go.sum" go build -o "$target/driver" ./go) ;;
-java) built java mvn -q -B -f "$drivers/java/pom.xml" "-Dtarget=$target" compile dependency:copy-dependencies ;;
+java | java-5.0.7) built "$client" mvn -q -B -f "$drivers/$client/pom.xml" "-Dtarget=$target" compile dependency:copy-dependencies ;;
 node)
   cmp -s "$drivers/node/package.json" "$target/package.json" || cp "$drivers/node/package.json" "$target"
   built node/package.json npm install --no-audit --no-fund --prefix "$target"
@@ -54,7 +54,7 @@ export REQUEST_TIMEOUT=${REQUEST_TIMEOUT:-3}
 export HOME=$target/home # for the clients' logs
 case $client in
 go) exec "$target/driver" "$endpoint" ;;
-java) exec java -Xmx256m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC "-Duser.home=$HOME" -cp "$target/classes:$target/lib/*" org.raftmq.v5.Driver "$endpoint" ;;
+java | java-5.0.7) exec java -Xmx256m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC "-Duser.home=$HOME" -cp "$target/classes:$target/lib/*" org.raftmq.v5.Driver "$endpoint" ;;
 node) NODE_PATH=$target/node_modules exec node "$drivers/node/driver.js" "$endpoint" ;;
 rust) exec "$target/debug/driver" "$endpoint" ;;
 python) PYTHONPATH=$target/lib exec python3 "$drivers/python/driver.py" "$endpoint" ;;

@@ -29,6 +29,7 @@ jobs:
           - sim sweeps
           - clients commands console s3 released-manual
           - clients remoting grpc failover
+          - clients applications
           - cluster upgrade
           - cross release vulnerabilities
     uses: ./.github/workflows/make.yml

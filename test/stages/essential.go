@@ -54,6 +54,7 @@ var furtherStages = []struct {
 	{"cluster", []string{"raftlog", "internal/vfs", "cmd/internal/node", "test/cluster"}},
 	{"upgrade", []string{"broker/state", "raftlog", "consumequeue", "test/upgrade"}},
 	{"failover", []string{"raftlog", "namesrv", "broker/internal/dispatch", "broker/internal/registrar", "scripts/measure"}},
+	{"applications", []string{"proxy", "broker/internal/pop", "broker/internal/lease", "test/compat/v5"}},
 	{"s3", []string{"internal/objectstore", "test/s3"}},
 	{"console", []string{"console", "test/console"}},
 	{"sim", []string{"raftlog", "broker", "consumequeue", "proxy", "test/sim", "test/history"}},

@@ -151,6 +151,8 @@ func checks(campaign bool) []phase {
 		{name: "failover", script: "scripts/measure/failover.sh " + pick("count=2 pause=1 last=5 rate=50", "count=5 pause=3 last=20 rate=100") +
 			" down=2 window=2m port=27000 clients=go,java-4.9.8,java-5.5.0,cpp,node out=/dev/null kill dead-leader"},
 		{name: "grpc", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m", packages: "."}},
+		{name: "applications", tests: &goTest{env: "PORT_BASE=28600", dir: "test/compat/v5", flags: "-timeout 20m -run TestApplications", packages: ".",
+			args: "-applications -request-timeout 10s"}},
 		{name: "s3", tests: &goTest{flags: "-timeout 20m", packages: "./test/s3", args: pick("", "-long")}},
 		{name: "console", tests: &goTest{dir: "test/console", flags: "-timeout 20m", packages: "."}},
 	}, background: []stage{

@@ -121,6 +121,10 @@ func run(m *testing.M) error {
 	if cluster.binary, err = program(work); err != nil {
 		return err
 	}
+	if *withApplications { // that test has clusters of its own
+		m.Run()
+		return nil
+	}
 	if *rocketMQ != "" {
 		cluster.namesrv, cluster.endpoint, _ = strings.Cut(*rocketMQ, ",")
 		defer killSharedDrivers()
@@ -159,9 +163,16 @@ func program(dir string) (string, error) {
 	if binary := os.Getenv("TEST_BINARY"); binary != "" {
 		return filepath.Abs(binary)
 	}
+	return compileProgram(projectRoot, dir)
+}
+
+const projectRoot = "../../.."
+
+// compileProgram builds the program of a source tree in dir, and returns its path.
+func compileProgram(source, dir string) (string, error) {
 	binary := filepath.Join(dir, "raftmq")
 	build := exec.Command("go", "build", "-trimpath", "-o", binary, "./cmd/raftmq")
-	build.Dir, build.Env = filepath.Join("..", "..", ".."), append(os.Environ(), "CGO_ENABLED=0")
+	build.Dir, build.Env = source, append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build: %w: %s", err, out)
 	}

@@ -29,6 +29,15 @@
 // body says: "x fails=2" fails at the first two attempts, "x takes=500" takes half a second, and "x suspends=3000"
 // suspends its lite topic for three seconds when the driver first sees it.
 //
+// A push consumer may have a number of "listeners", or with Node be "synchronous". The driver in java-5.0.7/ knows only
+// "push" and "stop".
+//
+// # Applications
+//
+// TestApplications takes a table of push consumers (applications_rows_test.go) through events, on clusters of its own
+// without credentials (applications_site_test.go, applications_network_test.go), and judges the calls of their
+// listeners (applications_verdict_test.go).
+//
 // # Examples
 //
 // TestExamples compiles and runs the programs in examples/, including those for the remoting protocol, with the

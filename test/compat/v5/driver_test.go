@@ -33,6 +33,7 @@ type message struct {
 	Lane       string            `json:"lane"`
 	Priority   int               `json:"priority"` // the Go client does not show it
 	Lite       string            `json:"lite"`
+	Fails      bool              `json:"fails"` // the listener of a push consumer reports a failure
 	Attempt    int               `json:"attempt"`
 	Properties map[string]string `json:"properties"`
 }
@@ -78,7 +79,7 @@ var running struct {
 }
 
 func init() {
-	for _, client := range append([]string{"rust", "junit", "pytest", peerProxyJars}, clients...) {
+	for _, client := range append([]string{"rust", oldJava, "junit", "pytest", peerProxyJars}, clients...) {
 		builds[client] = sync.OnceValue(func() error {
 			if out, err := exec.Command(scripts, client, "build").CombinedOutput(); err != nil {
 				return fmt.Errorf("%w: %s", err, out)

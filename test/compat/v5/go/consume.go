@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strconv"
@@ -25,7 +26,10 @@ func (d *driver) subscription(r *request) (*rmq.Config, map[string]*rmq.FilterEx
 // suspends once for so many.
 func (d *driver) listener(group string) rmq.PushConsumerOption {
 	return rmq.WithPushMessageListener(&rmq.FuncMessageListener{Consume: func(m *rmq.MessageView) rmq.ConsumerResult {
-		d.write(answer{Got: []message{view(group, m)}})
+		seen := view(group, m)
+		failures, _ := strconv.Atoi(word(seen.Body, "fails"))
+		seen.Fails = int(seen.Attempt) <= failures
+		d.write(answer{Got: []message{seen}})
 		if pause, _ := strconv.Atoi(word(string(m.GetBody()), "suspends")); pause > 0 {
 			if _, again := d.suspended.LoadOrStore(m.GetMessageId(), true); !again {
 				return rmq.NewConsumerResultSuspend(time.Duration(pause) * time.Millisecond)
@@ -33,7 +37,7 @@ func (d *driver) listener(group string) rmq.PushConsumerOption {
 		}
 		takes, _ := strconv.Atoi(word(string(m.GetBody()), "takes"))
 		time.Sleep(time.Duration(takes) * time.Millisecond)
-		if fails, _ := strconv.Atoi(word(string(m.GetBody()), "fails")); int(m.GetDeliveryAttempt()) <= fails {
+		if seen.Fails {
 			return rmq.FAILURE
 		}
 		return rmq.SUCCESS
@@ -43,7 +47,7 @@ func (d *driver) listener(group string) rmq.PushConsumerOption {
 // push starts a push consumer.
 func (d *driver) push(r *request) error {
 	config, filter := d.subscription(r)
-	c, err := rmq.NewPushConsumer(config, rmq.WithPushSubscriptionExpressions(filter), d.listener(r.Group))
+	c, err := rmq.NewPushConsumer(config, rmq.WithPushSubscriptionExpressions(filter), rmq.WithPushConsumptionThreadCount(cmp.Or(r.Listeners, 20)), d.listener(r.Group))
 	if err != nil {
 		return err
 	}

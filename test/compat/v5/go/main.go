@@ -31,6 +31,7 @@ type request struct {
 	Handle     string            `json:"handle"`
 	SQL        bool              `json:"sql"`
 	Filter     string            `json:"filter"`
+	Listeners  int32             `json:"listeners"`
 	Most       int32             `json:"most"`
 	Lease      int64             `json:"lease"`
 	Wait       int64             `json:"wait"`
@@ -57,6 +58,7 @@ type message struct {
 	Keys       []string          `json:"keys,omitempty"`
 	Lane       string            `json:"lane,omitempty"`
 	Lite       string            `json:"lite,omitempty"`
+	Fails      bool              `json:"fails,omitempty"`
 	Attempt    int32             `json:"attempt"`
 	Properties map[string]string `json:"properties,omitempty"`
 }

@@ -18,6 +18,7 @@ const suspended = new Set();
 
 const write = answer => process.stdout.write(JSON.stringify(answer) + '\n');
 const sleep = millis => new Promise(resolve => setTimeout(resolve, millis));
+const block = millis => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, millis);
 
 // word is the value that a body gives to a name, as in "a fails=2".
 function word(body, name) {
@@ -46,16 +47,17 @@ function subscriptions(r) {
 }
 
 // listener does what the bodies say: "fails=2" fails twice, "takes=500" takes so many milliseconds, "suspends=500" suspends once for so many.
-const listener = group => ({
+const listener = (group, synchronous) => ({
   async consume(m) {
-    write({ got: [view(group, m)] });
     const body = m.body.toString();
+    const fails = m.deliveryAttempt <= Number(word(body, 'fails'));
+    write({ got: [{ ...view(group, m), fails }] });
     if (word(body, 'suspends') && !suspended.has(m.messageId)) {
       suspended.add(m.messageId);
       return ConsumeResultSuspend.of(Number(word(body, 'suspends')));
     }
-    await sleep(Number(word(body, 'takes')));
-    return m.deliveryAttempt <= Number(word(body, 'fails')) ? ConsumeResult.FAILURE : ConsumeResult.SUCCESS;
+    await (synchronous ? block : sleep)(Number(word(body, 'takes')));
+    return fails ? ConsumeResult.FAILURE : ConsumeResult.SUCCESS;
   },
 });
 
@@ -84,7 +86,8 @@ const actions = {
     return { id: receipt.messageId };
   },
   async push(r) {
-    const consumer = new PushConsumer({ ...options, consumerGroup: r.group.split('/')[0], subscriptions: subscriptions(r), messageListener: listener(r.group) });
+    const consumer = new PushConsumer({ ...options, consumerGroup: r.group.split('/')[0], subscriptions: subscriptions(r),
+      messageListener: listener(r.group, r.synchronous) });
     await consumer.startup();
     clients.set(r.group, consumer);
   },

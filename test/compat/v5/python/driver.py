@@ -118,10 +118,11 @@ class Listener(MessageListener):
     def consume(self, message):
         with starting:
             self.calls[message.message_id] += 1
-        write(dict(got=[view(self.group, message)]))
         body = message.body.decode()
+        fails = self.calls[message.message_id] <= int(word(body, "fails", "0"))
+        write(dict(got=[dict(view(self.group, message), fails=fails)]))
         time.sleep(int(word(body, "takes", "0")) / 1000)
-        return ConsumeResult.FAILURE if self.calls[message.message_id] <= int(word(body, "fails", "0")) else ConsumeResult.SUCCESS
+        return ConsumeResult.FAILURE if fails else ConsumeResult.SUCCESS
 
 
 def start(r, consumer):
@@ -131,7 +132,8 @@ def start(r, consumer):
 
 
 def push(r):
-    return start(r, PushConsumer(configuration(), r["group"].split("/")[0], Listener(r["group"]), subscription(r)))
+    return start(r, PushConsumer(configuration(), r["group"].split("/")[0], Listener(r["group"]), subscription(r),
+                                 consumption_thread_count=r.get("listeners", 20)))
 
 
 def lite_push(r):

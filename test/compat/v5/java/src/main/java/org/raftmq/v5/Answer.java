@@ -16,6 +16,7 @@ final class Answer {
 
     static final class Message {
         Integer ref;
+        boolean fails;
         final long at = System.currentTimeMillis();
         final String group;
         final String topic;

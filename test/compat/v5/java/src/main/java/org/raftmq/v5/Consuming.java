@@ -1,6 +1,5 @@
 package org.raftmq.v5;
 
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -39,7 +38,7 @@ final class Consuming {
 
     void push(Request r) throws Exception {
         driver.clients.put(r.group, provider.newPushConsumerBuilder().setClientConfiguration(driver.configuration).setConsumerGroup(r.group.split("/")[0])
-            .setSubscriptionExpressions(subscription(r)).setMessageListener(m -> consume(r.group, m)).build());
+            .setSubscriptionExpressions(subscription(r)).setConsumptionThreadCount(r.listeners).setMessageListener(m -> consume(r.group, m)).build());
     }
 
     void litePush(Request r) throws Exception {
@@ -80,10 +79,12 @@ final class Consuming {
 
     /** Does what the body says: "fails=2" fails twice, "takes=500" takes so many milliseconds, "suspends=500" suspends once for so many. */
     private ConsumeResult consume(String group, MessageView m) {
+        Answer.Message seen = new Answer.Message(group, m);
+        String body = seen.body;
+        seen.fails = m.getDeliveryAttempt() <= Integer.parseInt(Driver.word(body, "fails", "0"));
         Answer a = new Answer();
-        a.got = List.of(new Answer.Message(group, m));
+        a.got = List.of(seen);
         driver.write(a);
-        String body = StandardCharsets.UTF_8.decode(m.getBody()).toString();
         long pause = Long.parseLong(Driver.word(body, "suspends", "0"));
         if (pause > 0 && suspended.add(m.getMessageId().toString())) {
             return ConsumeResultSuspend.of(Duration.ofMillis(pause));
@@ -93,7 +94,7 @@ final class Consuming {
         } catch (InterruptedException e) {
             return ConsumeResult.FAILURE;
         }
-        return m.getDeliveryAttempt() <= Integer.parseInt(Driver.word(body, "fails", "0")) ? ConsumeResult.FAILURE : ConsumeResult.SUCCESS;
+        return seen.fails ? ConsumeResult.FAILURE : ConsumeResult.SUCCESS;
     }
 
     void simple(Request r) throws Exception {

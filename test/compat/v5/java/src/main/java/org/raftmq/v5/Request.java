@@ -24,6 +24,7 @@ final class Request {
     String handle = "";
     boolean sql;
     String filter = "*";
+    int listeners = 20;
     int most;
     long lease;
     long wait;
