@@ -16,12 +16,14 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/raftmq/raftmq/consumequeue"
+	"github.com/raftmq/raftmq/internal/boltcheck"
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
 // database is state.db: the state at the last checkpoint, a bucket for each table. A transaction is a checkpoint.
 type database struct {
-	db *bolt.DB
+	db  *bolt.DB
+	sum uint32 // the sum of the records' checksums; see checkSum
 }
 
 const (
@@ -63,7 +65,7 @@ func openFile(dir string, readOnly bool) (d *database, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path.Join(dir, databaseName), err)
 	}
-	return &database{db}, nil
+	return &database{db: db}, nil
 }
 
 // isDamage tells a file that is no database from one that cannot be opened now.
@@ -97,21 +99,14 @@ func setAside(dir string) error {
 func (d *database) check() (err error) {
 	defer faultsAreErrors(&err)()
 	return d.db.View(func(tx *bolt.Tx) error {
-		info, err := vfs.OS().Stat(d.db.Path())
-		if err != nil {
-			return err
-		}
-		if info.Size() < tx.Size() {
-			// The checker's goroutine would fault where the file is mapped but not there.
-			return fmt.Errorf("%w: %d bytes of %d", errDatabase, info.Size(), tx.Size())
-		}
-		for problem := range tx.Check() {
-			err = errors.Join(err, problem) // read to the end, else the checker stays behind
-		}
-		if err != nil {
+		err := boltcheck.Check(tx)
+		if errors.Is(err, boltcheck.ErrDamaged) {
 			return fmt.Errorf("%w: %w", errDatabase, err)
 		}
-		return nil
+		if err == nil {
+			d.sum, err = checkSum(tx)
+		}
+		return err
 	})
 }
 
@@ -232,9 +227,8 @@ func (d *database) commit(f *frozen) error {
 	slices.SortFunc(f.tails, func(a, b consumequeue.Tail) int {
 		return cmp.Or(cmp.Compare(a.Key.Topic, b.Key.Topic), cmp.Compare(a.Key.Queue, b.Key.Queue))
 	})
-	return d.db.Update(func(tx *bolt.Tx) error {
-		release(tx) // what the last checkpoint has read
-		w := writer{tx: tx}
+	return d.update(func(w *writer) error {
+		release(w.tx) // what the last checkpoint has read
 		for _, name := range names {
 			if value := f.records[name]; value == nil {
 				w.remove(name.table, name.key)
@@ -253,13 +247,13 @@ func (d *database) commit(f *frozen) error {
 
 // replace makes the state of an image the only content.
 func (d *database) replace(records []record, tails []consumequeue.Tail) error {
-	return d.db.Update(func(tx *bolt.Tx) error {
+	return d.update(func(w *writer) error {
 		for table := tableMeta; table <= tableLast; table++ {
-			if err := tx.DeleteBucket(bucketName(table)); err != nil && !errors.Is(err, bolt.ErrBucketNotFound) {
+			if err := w.tx.DeleteBucket(bucketName(table)); err != nil && !errors.Is(err, bolt.ErrBucketNotFound) {
 				return err
 			}
 		}
-		w := writer{tx: tx}
+		w.sum = 0
 		for _, rec := range records {
 			if rec.table != tableQueues {
 				w.put(rec.table, rec.key, rec.value)
@@ -277,6 +271,7 @@ func (d *database) close() error { return d.db.Close() }
 // writer puts records into a transaction and remembers the first error.
 type writer struct {
 	tx  *bolt.Tx
+	sum uint32
 	err error
 }
 
@@ -293,13 +288,17 @@ func (w *writer) bucket(table uint8) *bolt.Bucket {
 
 func (w *writer) put(table uint8, key string, value []byte) {
 	if b := w.bucket(table); b != nil {
-		w.err = b.Put(sealKey(key), seal(table, key, value))
+		k, v := sealKey(key), seal(table, key, value)
+		w.sum += checksumOf(v) - checksumOf(b.Get(k))
+		w.err = b.Put(k, v)
 	}
 }
 
 func (w *writer) remove(table uint8, key string) {
 	if b := w.bucket(table); b != nil {
-		w.err = b.Delete(sealKey(key))
+		k := sealKey(key)
+		w.sum -= checksumOf(b.Get(k))
+		w.err = b.Delete(k)
 	}
 }
 

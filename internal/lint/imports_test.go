@@ -104,7 +104,7 @@ var homes = []struct {
 	{"github.com/spf13/viper", []string{"config"}},
 	{"github.com/hashicorp/hcl", []string{"config"}},
 	{"github.com/spf13/cobra", []string{"cmd"}},
-	{"go.etcd.io/bbolt", []string{"raftlog", "broker/state"}},
+	{"go.etcd.io/bbolt", []string{"raftlog", "broker/state", "internal/boltcheck"}},
 	{"github.com/anishathalye/porcupine", []string{"test/linear"}},
 	{"net/http", []string{"console", "cmd", "bench", "test/pages", "internal/objectstore/s3store"}},
 	{"github.com/minio/minio-go", []string{"internal/objectstore/s3store", "test/s3"}},

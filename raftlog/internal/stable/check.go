@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
 
+	"github.com/raftmq/raftmq/internal/boltcheck"
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
@@ -43,22 +44,12 @@ func checkFile(name string) (damage error) {
 	}
 	defer db.Close()
 	return db.View(func(tx *bbolt.Tx) error {
-		if info.Size() < tx.Size() {
-			return fmt.Errorf("%d bytes of %d", info.Size(), tx.Size()) // the checker would fault where nothing is
-		}
-		var damage error
-		for problem := range tx.Check() {
-			damage = errors.Join(damage, problem) // read to the end, else the checker stays behind
-		}
-		if damage != nil {
-			return damage
+		if err := boltcheck.Check(tx); err != nil {
+			return err
 		}
 		return tx.ForEach(func(name []byte, b *bbolt.Bucket) error {
 			if b == nil || string(name) != "conf" && string(name) != "logs" { // raft-boltdb's; the second one stays empty
 				return fmt.Errorf("%q is no bucket of it", name)
-			}
-			if b.Root() == 0 && b.Stats().InlineBucketInuse == 0 { // it lies within its parent's page, where the checker does not look
-				return fmt.Errorf("%q is no leaf", name) // a cursor would go down in it for ever
 			}
 			return b.ForEach(checkValue)
 		})
