@@ -21,6 +21,24 @@ func (e *BlockError) Error() string {
 
 func (e *BlockError) Unwrap() error { return ErrDamaged }
 
+// FindDamage reads the files of a queue from an offset on, and returns the first damaged block, or nil. Like Repair,
+// it must be called before any Append or Trim.
+func (s *Store) FindDamage(k Key, from offset.Queue) (*BlockError, error) {
+	q := s.lookup(k)
+	if q == nil {
+		return nil, nil
+	}
+	q.mu.Lock()
+	first, stored := q.mu.first, q.mu.stored
+	q.mu.Unlock()
+
+	err := s.reader.walk(q, max(from, first), stored, func([]byte) {})
+	if block, ok := errors.AsType[*BlockError](err); ok {
+		return block, nil
+	}
+	return nil, err
+}
+
 // Repair writes a damaged block again, together with its damaged neighbours, and syncs them. find returns the units of
 // all messages for that queue whose positions lie strictly between two others, at least. If those are more or fewer
 // than the blocks have, nothing is written and the error is ErrDamaged. It must be called before any Append or Trim.

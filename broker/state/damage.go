@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
 
 	"github.com/raftmq/raftmq/consumequeue"
+	"github.com/raftmq/raftmq/internal/vfs"
 )
 
 // damagedMark is a file in Dir that says that a consume queue was found damaged: the next start repairs it, or
@@ -23,36 +25,62 @@ func (s *State) mark(err error) {
 	if s.apply.failed != nil {
 		return
 	}
-	f, fileErr := s.opts.FS.Create(path.Join(s.opts.Dir, damagedMark))
-	if fileErr == nil {
-		if block, ok := errors.AsType[*consumequeue.BlockError](err); ok { // without this, all queues are rebuilt
-			_, _ = f.WriteAt(fmt.Appendf(nil, markFormat, block.Queue.Topic, block.Queue.Queue, int64(block.First)), 0)
-		}
-		fileErr = errors.Join(f.Close(), s.opts.FS.SyncDir(s.opts.Dir))
-	}
-	if fileErr != nil && !errors.Is(fileErr, fs.ErrExist) {
+	block, _ := errors.AsType[*consumequeue.BlockError](err)
+	if fileErr := writeMark(s.opts.FS, s.opts.Dir, block); fileErr != nil {
 		err = errors.Join(err, fileErr)
 	}
 	s.failLocked(fmt.Errorf("FATAL consume queues will be rebuilt at the next start: %w", err))
 }
 
-// readMark reports whether the queues were marked as damaged, and returns the block if the mark names one.
-func (s *State) readMark() (marked bool, block *consumequeue.BlockError, err error) {
-	f, err := s.opts.FS.Open(path.Join(s.opts.Dir, damagedMark))
-	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil, nil
+// writeMark marks the queues in dir, unless they are marked already. Without a block, all of them will be rebuilt.
+func writeMark(fsys vfs.FS, dir string, block *consumequeue.BlockError) error {
+	f, err := fsys.Create(path.Join(dir, damagedMark))
+	if errors.Is(err, fs.ErrExist) {
+		return nil
 	}
 	if err != nil {
-		return false, nil, err
+		return err
+	}
+	if block != nil {
+		_, _ = f.WriteAt(fmt.Appendf(nil, markFormat, block.Queue.Topic, block.Queue.Queue, int64(block.First)), 0)
+	}
+	return errors.Join(f.Close(), fsys.SyncDir(dir))
+}
+
+// ShareDamageMark makes the stopped members in dirs check their consume queues at the next start if one of them has
+// met damage. One fault of a disk may have hit them all, and each would otherwise end their process once more.
+func ShareDamageMark(fsys vfs.FS, dirs []string) {
+	isMarked := func(dir string) bool {
+		_, err := fsys.Stat(path.Join(dir, damagedMark))
+		return err == nil
+	}
+	if !slices.ContainsFunc(dirs, isMarked) {
+		return
+	}
+	for _, dir := range dirs {
+		if _, err := fsys.Stat(path.Join(dir, "consumequeue")); err == nil {
+			_ = writeMark(fsys, dir, &consumequeue.BlockError{}) // otherwise a read finds the damage
+		}
+	}
+}
+
+// readMark reports whether the queues were marked as damaged, and whether the mark names a block.
+func (s *State) readMark() (marked, namesBlock bool, err error) {
+	f, err := s.opts.FS.Open(path.Join(s.opts.Dir, damagedMark))
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, false, nil
+	}
+	if err != nil {
+		return false, false, err
 	}
 	defer f.Close()
 	text := make([]byte, 64)
 	n, _ := f.ReadAt(text, 0) // a short text names no block
 	var b consumequeue.BlockError
 	if _, err := fmt.Sscanf(string(text[:n]), markFormat, &b.Queue.Topic, &b.Queue.Queue, &b.First); err != nil || text[n-1] != '\n' {
-		return true, nil, nil
+		return true, false, nil
 	}
-	return true, &b, nil
+	return true, true, nil
 }
 
 func (s *State) unmark() error {

@@ -39,6 +39,32 @@ func (s *State) Rebuilding() (done, total int64) {
 // Interrupt makes a Start that rebuilds or repairs the state fail with ErrInterrupted. It has no other effect.
 func (s *State) Interrupt() { s.rebuilding.interrupted.Store(true) }
 
+// repairQueues repairs all damaged blocks, because one fault seldom hits only the block that a read has met. Its
+// arguments and errors are those of repairQueue. It gives up once it has read as much of the log as a rebuild would.
+func (s *State) repairQueues(store *consumequeue.Store, applied offset.Index) error {
+	entriesLeft := int64(applied+1) - int64(s.host.Log().FirstIndex())
+	for _, k := range store.Keys() {
+		if s.rebuilding.interrupted.Load() {
+			return ErrInterrupted
+		}
+		block, err := store.FindDamage(k, 0)
+		for ; block != nil; block, err = store.FindDamage(k, block.First) {
+			if entriesLeft <= 0 {
+				return fmt.Errorf("too many blocks to repair one by one: %w", consumequeue.ErrDamaged)
+			}
+			s.opts.Logger.Warn("repairing a consume queue from the log", "topicId", k.Topic, "queueId", k.Queue, "ordinal", int64(block.First))
+			if err := s.repairQueue(store, *block, applied); err != nil {
+				return err
+			}
+			entriesLeft -= max(s.rebuilding.total.Load(), 1)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // repairQueue writes the damaged blocks of a consume queue again from the part of the log that they cover. The queues
 // stand at the entry applied. The error is consumequeue.ErrDamaged if that takes a rebuild: the blocks begin before the
 // log, or not all messages in that part were accepted, which only Apply can tell.

@@ -81,6 +81,59 @@ func TestDamagedBlocksAreRepairedFromTheirPartOfTheLog(t *testing.T) {
 	}
 }
 
+func TestOneStartRepairsAllDamagedQueues(t *testing.T) {
+	const blockBits, messages = 8 * 1020, 320
+	for name, tt := range map[string]struct {
+		queues      int32
+		metByOther  bool // another member of the node has met damage
+		wantRebuild bool
+	}{
+		"two blocks in each of two queues": {queues: 2},
+		"more than a rebuild would read":   {queues: 8, wantRebuild: true},
+		"another member is marked":         {queues: 2, metByOther: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var logged bytes.Buffer
+			m := newMember(t, func(o *Options) { o.Logger = hclog.New(&hclog.LoggerOptions{Output: &logged}) })
+			topic := m.createTopic("A", tt.queues)
+			for i := range tt.queues * messages {
+				m.append(send(topic.ID, i%tt.queues, 0, "wanted"))
+			}
+			m.checkpoint()
+			readAll := func() (units []consumequeue.Unit, err error) {
+				for queue := int32(0); queue < tt.queues && err == nil; queue++ {
+					units, err = m.state.Units(units, consumequeue.Key{Topic: topic.ID, Queue: queue}, 0, messages)
+				}
+				return units, err
+			}
+			want, err := readAll()
+
+			for queue := range tt.queues {
+				for _, file := range []int{0, 100} {
+					err = errors.Join(err, m.fs.FlipBit(fmt.Sprintf("m/consumequeue/1/%d/%020d", queue, file), blockBits+333))
+				}
+			}
+			if tt.metByOther {
+				err = errors.Join(err, m.fs.MkdirAll("other"), writeMark(m.fs, "other", nil))
+				ShareDamageMark(m.fs, []string{"m", "other", "new"})
+			} else if _, err := readAll(); !errors.Is(err, consumequeue.ErrDamaged) {
+				t.Fatalf("the read has ended with %v", err)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			m.restart()
+			m.host.fatal = nil
+			got, err := readAll()
+			m.kill()
+			if !slices.Equal(got, want) || strings.Contains(logged.String(), "rebuilding the state") != tt.wantRebuild {
+				t.Errorf("%d of %d units are read: %v\n%s", len(got), len(want), err, &logged)
+			}
+		})
+	}
+}
+
 // Each start is ended after a third of the log, by a stop or by a failure that leaves no time for a checkpoint.
 func TestAnInterruptedRebuildGoesOn(t *testing.T) {
 	for _, isStopped := range []bool{true, false} {

@@ -14,7 +14,7 @@ import (
 //
 //	state.db and queues whole, A ≥ S    go on at A
 //	whole, A < S, and the log has A+1   a rebuild was interrupted: Apply over the log up to S
-//	a block of a queue marked damaged   repair it from the log (repair.go), and go on as if whole
+//	a block of a queue marked damaged   repair all such blocks from the log (repair.go), and go on as if whole
 //	damaged otherwise, or A < S         rebuild: nothing if the log begins at 1, else the oldest image in it, and Apply over
 //	                                    the log up to max(A, S), which is known to be committed
 //	no image, and the log begins later  ErrQuarantined: the state cannot be made, and starting empty would lose it
@@ -105,18 +105,17 @@ func (s *State) newestImage() (offset.Index, error) {
 
 // openQueues opens the queues at the checkpoint m. whole is false if they have to be made again.
 func (s *State) openQueues(m *machine, tails []consumequeue.Tail) (whole bool, err error) {
-	marked, block, err := s.readMark()
+	marked, namesBlock, err := s.readMark()
 	if err != nil {
 		return false, err
 	}
-	if marked && block == nil {
+	if marked && !namesBlock {
 		s.opts.Logger.Error("consume queues were marked as damaged; rebuilding them")
 		return false, nil
 	}
 	store, err := consumequeue.Open(s.opts.Queues, tails)
 	if err == nil && marked {
-		s.opts.Logger.Warn("repairing a consume queue from the log", "topicId", block.Queue.Topic, "queueId", block.Queue.Queue, "ordinal", int64(block.First))
-		if err = s.repairQueue(store, *block, m.meta.applied); err == nil {
+		if err = s.repairQueues(store, m.meta.applied); err == nil {
 			err = s.unmark()
 		}
 		if err != nil {

@@ -1,6 +1,7 @@
 package process
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -12,11 +13,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/raftmq/raftmq/broker"
+	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/cmd/internal/invocation"
 	"github.com/raftmq/raftmq/cmd/internal/osproc"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/console"
 	"github.com/raftmq/raftmq/internal/nodes/layout"
+	"github.com/raftmq/raftmq/internal/vfs"
 )
 
 // RunBroker serves as the members of node until ctx ends, a signal asks for it or all members have failed. rejoin is the command that brings a damaged member back.
@@ -124,6 +127,13 @@ func (p *process) brokers(node string) (*members, error) {
 	}
 	ms := &members{process: p, node: node, afterReady: func() error { return nil }}
 	ms.drain = &drain{members: ms, linger: p.config.Linger}
+
+	var dirs []string
+	for _, g := range p.config.Groups(node) {
+		dirs = append(dirs, p.config.MemberDir(node, g.Name))
+	}
+	state.ShareDamageMark(cmp.Or(p.machine.Disk, vfs.OS()), dirs)
+
 	placements := placementsOf(p)
 	for _, g := range p.config.Groups(node) {
 		m, err := newMember(p, node, g, placements[g.Name])
