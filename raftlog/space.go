@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -63,6 +64,9 @@ func (o *Options) reportsDisk(level uint32) bool {
 // fill it with sends, and its upgraded successor could then free nothing.
 const keptFromOldLeader = 16 << 20
 
+// claimLifetime is how long diskspace.Note.LongCopy outlasts its leader. It would otherwise block the other groups.
+const claimLifetime = 15 * time.Second
+
 // spaceWatch measures this member's disk. It has a goroutine of its own, since the question for free space may hang
 // with the disk.
 type spaceWatch struct {
@@ -83,6 +87,7 @@ type spaceWatch struct {
 	mu      sync.Mutex
 	note    diskspace.Note // of the leader, which may be this member
 	hasNote bool           // the leader's last heartbeat had a note
+	notedAt time.Time
 }
 
 type measurement struct {
@@ -178,7 +183,7 @@ func (n *Node) DiskContents(neededFrom offset.Physical) (own diskspace.Contents,
 func (w *spaceWatch) describe() diskspace.Log {
 	log := w.store.log
 	note, _ := w.leaderNote()
-	l := diskspace.Log{SetAside: note.SetAside}
+	l := diskspace.Log{SetAside: note.SetAside, LongCopy: note.LongCopy}
 	keptFrom := log.SegmentStart(w.cutPoint())
 	l.Oldest, l.End, l.Preallocated = log.Extent()
 	l.First = min(max(note.First, l.Oldest), l.End)
@@ -249,6 +254,9 @@ func (w *spaceWatch) groupStart() offset.Index {
 func (w *spaceWatch) leaderNote() (note diskspace.Note, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if w.note.LongCopy > 0 && time.Since(w.notedAt) > claimLifetime {
+		w.note.LongCopy = 0
+	}
 	return w.note, w.hasNote
 }
 
@@ -259,7 +267,9 @@ func (w *spaceWatch) setNote(note diskspace.Note, ok bool) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.note.SetAside, w.note.Copies, w.note.Dispensable, w.hasNote = note.SetAside, note.Copies, note.Dispensable, ok
+	note.Retained, note.First = w.note.Retained, w.note.First
+	w.note, w.hasNote = note, ok
+	w.notedAt = time.Now()
 }
 
 // learnStart records that the group has removed the log before a snapshot point, and reports whether that is news.

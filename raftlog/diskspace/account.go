@@ -27,6 +27,7 @@ type Log struct {
 	Preallocated       int64
 	Removable          int64 // bytes of the segments that the member is going to delete
 	SetAside           int64 // see Report.Room
+	LongCopy           int64 // see Needs
 }
 
 // Share is the part of one log in the account of its disk.
@@ -113,6 +114,7 @@ func (s *Share) Measure(free func() (int64, error)) (r Report, err error) {
 			continue
 		}
 		r.Promised += l.SetAside
+		r.LongCopy = max(r.LongCopy, l.LongCopy)
 		r.OtherLogs = append(r.OtherLogs, int64(l.End-l.First))
 	}
 	slices.Sort(r.OtherLogs)

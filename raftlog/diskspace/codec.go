@@ -20,11 +20,12 @@ type Note struct {
 	SetAside    int64           // see Report.Room
 	Dispensable bool            // the group commits without this follower
 	Copies      int64           // the part of SetAside without which the disk counts as full; see Needs
+	LongCopy    int64           // see Needs
 }
 
 // Encode returns the bytes of n.
 func (n Note) Encode() []byte {
-	return appendFields(nil, int64(n.Retained), int64(n.First), n.SetAside, number(n.Dispensable), n.Copies)
+	return appendFields(nil, int64(n.Retained), int64(n.First), n.SetAside, number(n.Dispensable), n.Copies, n.LongCopy)
 }
 
 // DecodeNote is the inverse of Note.Encode. ok is false if b is too short.
@@ -39,6 +40,7 @@ func DecodeNote(b []byte) (n Note, ok bool) {
 		SetAside:    f[2],
 		Dispensable: f[3] != 0,
 		Copies:      optional(f, 4),
+		LongCopy:    optional(f, 5),
 	}, true
 }
 
@@ -47,7 +49,7 @@ func (r Report) Encode() []byte {
 	others := r.OtherLogs[:min(len(r.OtherLogs), otherLogsMax)]
 	b := appendFields(nil, int64(r.Oldest), int64(r.First), int64(r.End), r.Preallocated, r.Free, r.Freeing, r.Promised, r.Reserve,
 		number(r.Full), r.SinceFull, int64(len(others)))
-	return appendFields(appendFields(b, others...), r.LargestSegment)
+	return appendFields(appendFields(b, others...), r.LargestSegment, r.LongCopy)
 }
 
 // DecodeReport is the inverse of Report.Encode. ok is false if b is too short.
@@ -70,6 +72,7 @@ func DecodeReport(b []byte) (r Report, ok bool) {
 		SinceFull:      f[9],
 		OtherLogs:      f[fixed : fixed+f[fixed-1]],
 		LargestSegment: optional(f, fixed+int(f[fixed-1])),
+		LongCopy:       optional(f, fixed+int(f[fixed-1])+1),
 	}, true
 }
 

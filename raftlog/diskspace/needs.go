@@ -10,6 +10,9 @@ type Needs struct {
 	Successor int64
 	// Redundancy asks for room on more than a majority, see Group.WithSimilarDisks.
 	Redundancy bool
+	// LongCopy is the size of a copy that needs more than this group sets aside. The leaders of the other groups on the
+	// members' disks learn it through Report.LongCopy.
+	LongCopy int64
 }
 
 // Total returns the sum of the needs.

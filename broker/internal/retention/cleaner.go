@@ -67,6 +67,7 @@ type Cleaner struct {
 	nextJudgement time.Time // until then, copying counts as not worthwhile
 	allowance     allowance
 	carrying      carrying
+	long          longCopies
 
 	holder   atomic.Pointer[Holder]
 	holderAt time.Time // when holder was determined
@@ -115,6 +116,7 @@ func (t *Cleaner) Prepare() {
 	t.took, t.boundaryTimes, t.count = map[raftlog.ServerID]taken{}, map[offset.Index]int64{}, frontCount{}
 	t.shortSince, t.holderAt, t.carrying = time.Time{}, time.Time{}, carrying{}
 	t.allowance, t.snapshotSizes = allowance{}, map[offset.Index]int64{}
+	t.long = longCopies{}
 	_, _ = t.view() // the first round of Run logs an error
 }
 

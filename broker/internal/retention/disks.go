@@ -16,6 +16,7 @@ type disk struct {
 	free      int64 // once all removed log is freed, and without what other broker groups have set aside
 	reserve   int64
 	promised  int64   // what the other broker groups have set aside
+	longCopy  int64   // the largest claim of another broker group, see takeTurn
 	otherLogs []int64 // of the other broker groups on the disk, largest first
 }
 
@@ -32,6 +33,7 @@ func disksOf(g diskspace.Group) (all []disk) {
 			free:      diskspace.Outlook(v.Report) + v.Reserve,
 			reserve:   v.Reserve,
 			promised:  v.Promised,
+			longCopy:  v.LongCopy,
 			otherLogs: v.OtherLogs,
 		})
 	}

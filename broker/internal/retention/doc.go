@@ -14,7 +14,8 @@
 // Messages that must outlive the oldest interval are first copied to the end of the log: scheduled ones (cleaner.go),
 // those that compacted topics keep (compaction.go), and unread, delay-level and half messages (carry.go, pending.go).
 // copies.go counts them all and decides whether copying pays. front.go sets the room for the copies aside, and
-// allowance.go that for a whole pass over the log. holder.go says what keeps the oldest log.
+// allowance.go that for a whole pass over the log. long_copies.go lets the logs of a disk take turns if that room is
+// too small. holder.go says what keeps the oldest log.
 //
 // The expirer (expirer.go) groups the topics by retention. For each group it runs rounds, in which it finds the first
 // message of each queue that is young enough, and proposes that as the queue's first ordinal. An empty queue costs a

@@ -39,11 +39,7 @@ func (c frontCount) isDue(end, logEnd offset.Physical) bool {
 // the longest interval. So it always includes a boundary at which a segment is freed, and it advances by no more than
 // that frees: room for the copies of one front is room for those of all later ones.
 func (l Limits) frontEnd(v *LogView, space commitlog.Space) offset.Physical {
-	longest, begin := offset.Physical(l.interval(v)), v.first
-	for _, b := range v.Boundaries {
-		longest, begin = max(longest, b.End-begin), b.Position
-	}
-	return space.Oldest + offset.Physical(space.SegmentBytes) + max(longest, v.next-begin)
+	return space.Oldest + offset.Physical(space.SegmentBytes) + l.longestInterval(v)
 }
 
 // largestSegment returns the size of the largest segment of any voter.
@@ -85,6 +81,10 @@ func (t *Cleaner) measureFront(l Limits, v *LogView, disks diskspace.Group, full
 	tightest := disks.Tightest(aboveReserve)
 	space, room, known, diskFull := t.node.CommitSpace(), aboveReserve(tightest.Report), len(v.disks) > 0, fullRemark != ""
 	fixed := l.fixedFront(v, space.SegmentBytes)
+	t.long.shortFrom = cmp.Or(t.long.shortFrom, v.next)
+	if fixed == 0 {
+		t.long = longCopies{}
+	}
 	space.SegmentBytes = largestSegment(space, disks)
 	v.segmentEnd = space.Oldest + offset.Physical(cmp.Or(tightest.LargestSegment, space.SegmentBytes))
 	t.front = ingest.LogFront{Begin: space.Oldest, End: l.frontEnd(v, space)}
@@ -113,6 +113,7 @@ func (t *Cleaner) measureFront(l Limits, v *LogView, disks diskspace.Group, full
 		Consumers:  max(2*fixed-copies, 0),
 		Compaction: t.allowance.total(),
 		Redundancy: l.keepUnread,
+		LongCopy:   t.long.claim,
 	}
 	t.node.SetAside(t.needs)
 	if isTight {
@@ -122,6 +123,9 @@ func (t *Cleaner) measureFront(l Limits, v *LogView, disks diskspace.Group, full
 	// New messages get half of the room, because they may lengthen the front and need a copy themselves.
 	uncounted := max(int64(end-max(t.count.end, v.first))+t.count.bytes-copies, 0)
 	spare := (tightest.Preallocated + (room-copies)/tightest.Logs() - uncounted) / 2
+	if claim := max(t.long.claim, tightest.LongCopy); claim > 0 {
+		spare = min(spare, (tightest.Free-tightest.Reserve/2-claim)/tightest.Logs())
+	}
 	recheck := spare / 2
 	if fixed > 0 { // ingest.Writer ends intervals only for the other kinds of messages
 		recheck = min(recheck, l.interval(v)-v.since%l.interval(v))

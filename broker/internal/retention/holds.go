@@ -59,11 +59,11 @@ func (l Limits) IgnoringHolds(v LogView) (due, diskShort bool) {
 	return due, diskShort
 }
 
-// GivenUpBefore returns the end of the oldest interval if a disk is short of space and even unread messages are deleted
-// for it, so that nothing is carried forward. Otherwise it returns 0.
+// GivenUpBefore returns the end of the oldest interval if even unread messages are deleted for a disk that is short of
+// space, and the pending messages in that interval cannot be carried forward. Otherwise it returns 0.
 func (l Limits) GivenUpBefore(v LogView) offset.Physical {
 	end, _ := v.OldestInterval()
-	if _, diskShort := l.IgnoringHolds(v); !diskShort || l.keepUnread || v.archive != nil {
+	if _, diskShort := l.IgnoringHolds(v); !diskShort || l.keepUnread || v.archive != nil || !v.pendingStays {
 		return 0
 	}
 	return end.End

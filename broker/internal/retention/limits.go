@@ -99,6 +99,7 @@ type LogView struct {
 	headroomBytes int64            // bytes of the free space set aside for copies of pending messages, see ingest.Headroom
 	leadBytes     int64            // by how much earlier the removal of consumed log begins
 	copyRefused   bool             // such a copy was refused since the previous round
+	pendingStays  bool             // delay-level and half messages cannot be carried out of the oldest interval
 	archive       *state.Archive   // nil without a tier
 }
 

@@ -7,9 +7,9 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
-// With store.when_full = "delete", an open transaction holds all later log. If nobody answered its checks, a full disk
-// would refuse sends for ingest.TransactionTimeout. So a transaction in the log that such a disk gives up is discarded
-// as soon as every producer has had its turn and stayed silent.
+// An open transaction holds all later log if it cannot be carried forward: below feature level 15, or if pending
+// messages fill the disk. If nobody answered its checks, sends would be refused for ingest.TransactionTimeout. So with
+// store.when_full = "delete", it is then discarded as soon as every producer has had its turn and stayed silent.
 
 var _ retention.Evicter = (*transactions)(nil)
 
