@@ -129,16 +129,19 @@ func TestATransactionThatNobodyAnswersDoesNotKeepADiskFull(t *testing.T) {
 	for name, c := range map[string]struct {
 		keepUnread bool
 		free       int64
+		level      uint32
 		discarded  int
 	}{
-		"a disk with room":               {false, 1 << 30, 0},
-		"a full disk that deletes":       {false, 31 << 19, 1},
-		"a short disk that keeps unread": {true, 18 << 20, 0},
+		"a disk with room":               {false, 1 << 30, state.Level(), 0},
+		"a full disk that deletes":       {false, 31 << 19, state.Level(), 0},
+		"the same, too old to carry it":  {false, 31 << 19, state.LevelHardening, 1},
+		"a short disk that keeps unread": {true, 18 << 20, state.Level(), 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			one(t, func(o *Options) {
 				quickChecks(o)
 				o.DiskFreeMin, o.BoundaryBytes, o.Raft.ReserveBytes, o.Raft.SegmentBytes, o.KeepUnread = 17<<20, 1<<20, 16<<20, 1<<20, c.keepUnread
+				o.Raft.Level = c.level
 			}, func(t *testing.T, g *testGroup) {
 				g.members[0].fs.SetCapacity(1 << 30)
 				g.waitTransactions()
@@ -151,7 +154,7 @@ func TestATransactionThatNobodyAnswersDoesNotKeepADiskFull(t *testing.T) {
 				}
 				g.members[0].fs.SetCapacity(total - free + c.free)
 				g.pass(30 * time.Second)
-				if c.discarded > 0 && !g.logWasCut(0) {
+				if c.free < 16<<20 && !g.logWasCut(0) {
 					t.Error("the log is still held")
 				}
 				if got := len(g.drain(0, message.CheckMaxTimeTopic, 0)); got != c.discarded {
