@@ -29,7 +29,7 @@ type GroupSummary struct {
 	Backlog     offset.Backlog `json:"backlog,omitzero"`
 	Abandoned   int64          `json:"abandoned,omitempty"`
 	Paused      bool           `json:"paused,omitempty"` // in any broker group
-	// LastUsed is the latest use of any of its subscriptions. It is zero if none has recorded one.
+	// LastUsed is its latest use, or that of a reader of its retries or dead letters. It is zero if none is known.
 	LastUsed time.Time `json:"last_used,omitzero"`
 }
 

@@ -39,6 +39,8 @@ func (a *summaries) serve(r *rpc.Request) error {
 	isHidden := func(topic string) bool {
 		return a.state.Topic(topic) != nil && denied(rpc.TopicResource(topic), users.ViewProgress)
 	}
+
+	subscribers := a.backlog.Subscribers()
 	all := map[string]admin.GroupSummary{}
 	for _, group := range groups {
 		if denied(rpc.GroupResource(group), access.Get) {
@@ -49,7 +51,9 @@ func (a *summaries) serve(r *rpc.Request) error {
 			topics = append(slices.Clip(topics), retry)
 		}
 		if !slices.ContainsFunc(topics, isHidden) && !isHidden(message.DLQTopic(group)) {
-			all[group] = a.summarize(group, topics)
+			s := a.summarize(group, topics)
+			s.LastUsed = a.lastUse(group, subscribers)
+			all[group] = s
 		}
 	}
 	body, err := json.Marshal(all)
@@ -60,7 +64,7 @@ func (a *summaries) serve(r *rpc.Request) error {
 }
 
 func (a *summaries) summarize(group string, topics []string) admin.GroupSummary {
-	s := admin.GroupSummary{Abandoned: a.backlog.Abandoned(group), LastUsed: a.lastUse(group)}
+	s := admin.GroupSummary{Abandoned: a.backlog.Abandoned(group)}
 	if g := a.state.Group(group); g != nil {
 		s.Paused = !g.ConsumeEnable
 	}
@@ -95,19 +99,23 @@ func (a *summaries) addLag(s *admin.GroupSummary, group string, t *state.Topic) 
 	}
 }
 
-// lastUse returns when a consumer group was last used: now if one of its subscriptions is active, and the zero time if
-// none has recorded a use.
-func (a *summaries) lastUse(group string) time.Time {
-	var latest int64
-	for _, topic := range a.state.KnownTopics(group) {
-		rec, _ := a.state.Subscription(group, topic)
-		latest = max(latest, rec.LastUsed)
+// lastUse returns when a consumer group was last used, or another that reads its retries or dead letters. It is the
+// zero time if no use is known.
+func (a *summaries) lastUse(group string, subscribers map[string][]string) (latest time.Time) {
+	for _, user := range slices.Concat([]string{group}, subscribers[message.RetryTopic(group)], subscribers[message.DLQTopic(group)]) {
+		if message.IsSystemGroup(user) && user != group { // tools share these, so their use says nothing about one topic
+			continue
+		}
+		rec := a.backlog.LatestSubscription(user)
 		if rec.Status == subscription.Active {
 			return time.Now()
 		}
+		if recorded := time.UnixMilli(rec.LastUsed); rec.LastUsed > 0 && recorded.After(latest) {
+			latest = recorded
+		}
+		if seen := a.clients.LastUses.Of(user); seen.After(latest) {
+			latest = seen
+		}
 	}
-	if latest == 0 {
-		return time.Time{}
-	}
-	return time.UnixMilli(latest)
+	return latest
 }

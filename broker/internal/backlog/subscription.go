@@ -33,6 +33,21 @@ func (v *View) Subscription(group, topic string) subscription.Record {
 	return rec
 }
 
+// LatestSubscription returns an active record of a consumer group, or else the one that was used last. It is the zero
+// Record if none has recorded a use.
+func (v *View) LatestSubscription(group string) (latest subscription.Record) {
+	for _, topic := range v.state.KnownTopics(group) {
+		rec, _ := v.state.Subscription(group, topic)
+		if rec.Status == subscription.Active {
+			return rec
+		}
+		if rec.LastUsed > latest.LastUsed {
+			latest = rec
+		}
+	}
+	return latest
+}
+
 // RunsWithout reports whether a consumer group has connected consumers, none of which reads a topic.
 func (v *View) RunsWithout(group, topic string) bool {
 	return v.consumers.AllHaveUnsubscribed(group, topic) && !v.ReadsLight(group, topic)

@@ -79,6 +79,7 @@ type table struct {
 	onConsumerLeft   func(group, client string) // called when a remote consumer is no longer connected to any member
 	clock            *awake.Clock
 	auth             *auth.Authorizer
+	LastUses         LastUses // has a lock of its own
 
 	mu            sync.Mutex
 	producers     map[string]*producerGroup

@@ -52,6 +52,7 @@ type Member struct {
 	LostName      func() error                // why the member serves no clients: another broker group has won its name
 	Joining       func() bool                 // the member has not got the cluster's users and settings yet
 	Audit         func(r *rpc.Request)        // arranges for the change that r makes to be written to the audit log
+	NoteUse       func(r *rpc.Request)        // is told of the requests of consumers while this member leads
 
 	OnResponse func(rpc.Exchange, time.Duration) // see rpc.Request
 }
@@ -207,6 +208,9 @@ func (d *Dispatcher) serve(r *rpc.Request) {
 		return
 	}
 	now := d.roles.Load()
+	if now.IsLeader && r.Rule.Class == protocol.Consume {
+		m.NoteUse(r)
+	}
 	confirmed := r.LeaderConfirmed
 	r.LeaderConfirmed = false
 	switch {

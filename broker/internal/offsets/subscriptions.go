@@ -70,7 +70,9 @@ func (*sweeper) Rules() []rpc.Rule { return nil }
 func (s *sweeper) Lead(ctx context.Context) {
 	in := s.initial
 	t := sweeps{Initial: in, backlog: s.backlog, began: time.Now(), predecessor: in.State.WallTime()}
+	defer func() { in.consumers.LastUses.Forget(in.consumers.LastUses.All()) }() // the next leader sees later uses
 	for wait.Sleep(ctx, sweepInterval) {
+		t.replicateUses(ctx)
 		for more := in.State.FeatureLevel() >= state.LevelSafeguards; more; {
 			var found commands
 			t.addEnded(&found)

@@ -51,10 +51,11 @@ func newPrune(env command.Environment) *cobra.Command {
 		Use:   "prune --idle DURATION",
 		Short: "Delete the consumer groups that have not been used for some time",
 		Args:  command.Usage(cobra.NoArgs),
-		Long: `Delete the consumer groups that have had no client and no change of their offsets for some time, with their
+		Long: `Delete the consumer groups that have had no heartbeat, pull, pop or commit for some time, with their
 offsets, retries and dead letters. The command lists them and asks first.
 
-It keeps system consumer groups, paused ones, and those whose last use is unknown, such as one that was never used.`,
+It keeps system consumer groups, paused ones, and those whose last use is unknown, such as one that was never used.
+It also keeps those whose dead letters or retries another consumer group reads.`,
 		Example: "  raftmq group prune --idle 30d --dry-run\n  raftmq group prune --idle 7d --prefix cache- --yes",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if p.idle <= 0 {
