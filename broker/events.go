@@ -60,6 +60,12 @@ const (
 	// affected pairs of consumer group and topic, "messages" counts the messages, and "group" and "topic" name the pair
 	// that lost the most.
 	EventUnread = events.Unread
+	// EventUnreadDeleted means that another tool than raftmq's has deleted "topic", or the consumer group "group", with
+	// "messages" unread messages.
+	EventUnreadDeleted = events.UnreadDeleted
+	// EventQueuesKept means that "topic" keeps its "queues" read queues instead of the "requested" ones, because the
+	// others have "messages" unread messages.
+	EventQueuesKept = events.QueuesKept
 	// EventChange means that an administrator changed something. The fields "request", "on", "with", "by" and "from" are
 	// those of Change.
 	EventChange = events.AdminChange

@@ -334,3 +334,7 @@ func (i *Inspector) LagHistory(group string) []LagPoint {
 	}
 	return all
 }
+
+// HiddenMessages counts, by topic, the unread messages that lack of read permission or of read queues keeps from
+// consumers.
+func (i *Inspector) HiddenMessages() map[string]int64 { return i.backlog.Hidden() }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/raftmq/raftmq/internal/loss"
@@ -74,7 +75,10 @@ func (a *Admin) ChangeTopic(ctx context.Context, addrs []string, c TopicChange) 
 				header, body = withSubscribers{header}, groups
 			}
 			if t.unmetRetention != "" {
-				header = withUnmetRetention{header, t.unmetRetention}
+				header = withField{header, protocol.UnmetRetentionField, t.unmetRetention}
+			}
+			if t.Was != nil && t.Is.ReadQueueNums < t.Was.ReadQueueNums {
+				header = withField{header, protocol.HideUnreadField, strconv.FormatBool(c.HideUnread)}
 			}
 			if _, err := a.client.Invoke(ctx, t.Addr, protocol.CodeUpdateAndCreateTopic, header, body); err != nil {
 				failures = append(failures, fmt.Errorf("topic %s at %s: %w", c.Name, a.client.LeaderNow(t.Addr), err))
@@ -89,14 +93,14 @@ func (a *Admin) ChangeTopic(ctx context.Context, addrs []string, c TopicChange) 
 	return done, JoinFailures(len(all), failures)
 }
 
-// withUnmetRetention adds protocol.UnmetRetentionField to a header.
-type withUnmetRetention struct {
+// withField adds an extField to a header.
+type withField struct {
 	protocol.Header
-	retention string
+	key, value string
 }
 
-func (h withUnmetRetention) AppendFields(dst protocol.Fields) protocol.Fields {
-	return h.Header.AppendFields(dst).Set(protocol.UnmetRetentionField, h.retention)
+func (h withField) AppendFields(dst protocol.Fields) protocol.Fields {
+	return h.Header.AppendFields(dst).Set(h.key, h.value)
 }
 
 // PlanTopic is a dry run of ChangeTopic: it returns the change for each address, or the reason to refuse it.

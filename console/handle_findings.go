@@ -183,7 +183,7 @@ func (h *findingsHandler) getGroupHealth() http.HandlerFunc {
 
 // checkGroup returns the findings about a local member's broker group that the caller may see. It judges the newest
 // sample. With ?consumer= it judges only that consumer group.
-func (h *findingsHandler) checkGroup(m Member, r *http.Request, limits health.Thresholds) (found []health.Finding) {
+func (h *findingsHandler) checkGroup(m inspectable, r *http.Request, limits health.Thresholds) (found []health.Finding) {
 	group, now, st := m.Status().Name, time.Now(), m.State()
 	recorder, c, only := h.recorders[group], callerOf(r), r.URL.Query().Get("consumer")
 	latest, counted := recorder.Latest(), 0
@@ -217,6 +217,7 @@ func (h *findingsHandler) checkGroup(m Member, r *http.Request, limits health.Th
 	if only != "" || !c.seesCluster() {
 		return found
 	}
+	found = append(found, checkUnread(group, m.Inspector().HiddenMessages(), st.Events(0), now)...)
 	if backup := st.LastEvent(broker.EventBackup); backup != nil {
 		found = append(found, limits.CheckBackup(group, time.UnixMilli(backup.Time), now)...)
 		found = append(found, limits.CheckFileBackup(group, broker.LastFileBackup(st), time.UnixMilli(backup.Time), now)...)

@@ -116,7 +116,7 @@ func TestEverySentenceIsSaidInChinese(t *testing.T) {
 		broker.EventDiskFull, broker.EventDiskFree, broker.EventDamaged,
 		broker.EventRepaired, broker.EventRepairing, broker.EventObjectDamaged, broker.EventConsumerStalled,
 		broker.EventAddressTaken, broker.EventAddressReturned,
-		broker.EventLevel, broker.EventUnread}, eventtext.ChangeKinds...)
+		broker.EventLevel, broker.EventUnread, broker.EventUnreadDeleted, broker.EventQueuesKept}, eventtext.ChangeKinds...)
 	for _, kind := range kinds {
 		if !strings.Contains(string(happened), "\n    "+kind+": ") {
 			t.Errorf("events.ts lacks events of kind %s", kind)

@@ -11,6 +11,9 @@ import (
 var perNode = []*Rule{DiskFull, NodeDown, MemberCutOff, AdminUnreachable, SlowDisk, WrongClock, DiskLow, DiskFilling, DiskAtLimit,
 	RetentionTooLong, OlderRelease, CredentialsDiffer, ClientsRefused}
 
+// aboutMessages are the other rules without a consumer group whose texts fit several broker groups.
+var aboutMessages = []*Rule{LogHeldByTopic, UnreadHidden, UnreadGivenUp}
+
 // backlogs are the ids of the rules about a consumer group's backlog, the most specific first.
 var backlogs = []string{ConsumerPaused.ID, NoConsumer.ID, LagGrowing.ID, ConsumerBehind.ID, RetryBacklog.ID}
 
@@ -30,7 +33,7 @@ func Merge(findings []Finding) (merged []Finding) {
 			continue
 		}
 		known := slices.IndexFunc(rules, func(r *Rule) bool { return r.ID == f.ID }) // a rule of a newer release has no text to write again
-		if known >= 0 && (s.consumer != "" || f.ID == LogHeldByTopic.ID || slices.Contains(perNode, rules[known])) {
+		if known >= 0 && (s.consumer != "" || slices.Contains(aboutMessages, rules[known]) || slices.Contains(perNode, rules[known])) {
 			index[s] = len(merged)
 		}
 		merged = append(merged, f)

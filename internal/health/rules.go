@@ -54,6 +54,8 @@ const (
 	DiskBurstDivisor = 12
 	// RefusalWindow is how long a client that was refused because of a limit causes a finding.
 	RefusalWindow = 5 * time.Minute
+	// LossWindow is how long the loss of unread messages causes a finding.
+	LossWindow = time.Hour
 	// CertificateNotice is how long before its expiry a certificate causes a finding.
 	CertificateNotice = 30 * 24 * time.Hour
 )
@@ -250,6 +252,13 @@ var (
 	FileBackupOld = rule("file_backup_old", Warning, "RaftmqFileBackupOld",
 		"The last backup file of {group} was written {hours} ago. Only the continuous backup is newer.",
 		"Check the job that runs raftmq backup create. If you want no more files, this warning ends after a week.")
+
+	UnreadHidden = rule("unread_hidden", Warning, "",
+		"Topic {topic} has {count} that consumers have not read and cannot get.",
+		"Give the topic read permission, and as many read queues as write queues. raftmq topic describe {topic} shows them.")
+	UnreadGivenUp = rule("unread_given_up", Warning, "",
+		"In the last hour, retention or a deletion has given up unread messages in {group}.",
+		"Run raftmq events to see the topic or consumer group, and who has changed it.")
 
 	NoConsumer = rule("no_consumer", Warning, "RaftmqNoConsumer",
 		"{consumer} has a backlog of {lag} and no consumer. The oldest has waited {seconds}.",

@@ -61,6 +61,10 @@ const SubscribersField = "raftmqSubscribers"
 // turned off. A request 17 that copies the topic to another broker group repeats the field, so that this retention is accepted there too.
 const UnmetRetentionField = "raftmqUnmetRetention"
 
+// HideUnreadField with the value "true" lets an update of a topic remove read queues that have unread messages.
+// Otherwise raftmq's brokers keep those.
+const HideUnreadField = "raftmqHideUnread"
+
 // AllGroupsField with the value "true" makes DELETE_TOPIC_IN_BROKER delete the topic in all broker groups that follow the cluster catalog, including those
 // that are down. Only raftmq's brokers know it.
 const AllGroupsField = "raftmqAllGroups"

@@ -21,7 +21,7 @@ func (a *topicAdmin) removeList(r *rpc.Request) error {
 	if err := body.Decode(r.Body); err != nil {
 		return rpc.Refuse(rpc.ErrSystem, "request does not decode: %s", err)
 	}
-	return deleteAll(a.catalog, r, "topic", body.TopicList, func(topic string) (catalog.Change, error) {
+	return deleteAll(a.catalog, a.guard(r), r, "topic", body.TopicList, func(topic string) (catalog.Change, error) {
 		if lightqueue.IsLight(a.State, topic) {
 			return catalog.Change{}, rpc.Refuse(rpc.ErrBadParameter, "%s is a light queue, which cannot be deleted in a list", rpc.Truncate(topic))
 		}
@@ -34,7 +34,7 @@ func (a *groupAdmin) removeList(r *rpc.Request) error {
 	if err := body.Decode(r.Body); err != nil {
 		return rpc.Refuse(rpc.ErrSystem, "request does not decode: %s", err)
 	}
-	return deleteAll(a.catalog, r, "group name", body.GroupNameList, func(group string) (catalog.Change, error) {
+	return deleteAll(a.catalog, a.guard(r), r, "group name", body.GroupNameList, func(group string) (catalog.Change, error) {
 		if err := message.ValidateGroup(group); err != nil {
 			return catalog.Change{}, rpc.Refuse(rpc.ErrBadParameter, "%s", err)
 		}
@@ -43,7 +43,7 @@ func (a *groupAdmin) removeList(r *rpc.Request) error {
 }
 
 // deleteAll submits the deletion of each name, unless one of them is refused.
-func deleteAll(c *catalog.Catalog, r *rpc.Request, noun string, names []string, deletion func(name string) (catalog.Change, error)) error {
+func deleteAll(c *catalog.Catalog, guard *unreadGuard, r *rpc.Request, noun string, names []string, deletion func(name string) (catalog.Change, error)) error {
 	switch {
 	case len(names) == 0:
 		return rpc.Refuse(rpc.ErrBadParameter, "The specified %s list is blank.", noun)
@@ -56,7 +56,7 @@ func deleteAll(c *catalog.Catalog, r *rpc.Request, noun string, names []string, 
 		if err != nil {
 			return err
 		}
-		changes = append(changes, change)
+		changes = append(changes, guard.reportDeletion(change))
 	}
 	return c.SubmitDeletions(r, changes)
 }

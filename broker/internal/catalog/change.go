@@ -13,6 +13,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -78,6 +79,8 @@ type Change struct {
 	// Cleanup must be set for a deletion. It proposes to delete what the catalog does not know of, once the deletion has
 	// come back from the catalog.
 	Cleanup func(done raftlog.Completion) error
+	// Amend, if set, is called once this broker group has applied the change. The topics that it returns are written too.
+	Amend func() []state.Topic
 	// Succeeded, if set, is called before the answer.
 	Succeeded func()
 
@@ -215,6 +218,9 @@ const subscribersPerEntry = 1000
 // submit writes a change to the catalog, waits until this broker group has applied it, and answers r.
 func (s *session) submit(ctx context.Context, r *rpc.Request, change *Change) {
 	resp, err := s.write(ctx, change)
+	if err == nil && change.Amend != nil {
+		err = s.amend(change.Amend())
+	}
 	if err != nil {
 		switch refusal := (*catalogserver.Error)(nil); {
 		case !errors.As(err, &refusal):
@@ -239,6 +245,26 @@ func (s *session) submit(ctx context.Context, r *rpc.Request, change *Change) {
 		}
 		r.Succeed(ext, nil)
 	})
+}
+
+// amendTime is how long the topics of Change.Amend are tried. Serving the request again would not write them.
+const amendTime = 30 * time.Second
+
+func (s *session) amend(topics []state.Topic) error {
+	if len(topics) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(s.ctx, amendTime)
+	defer cancel()
+	for {
+		_, err := s.write(ctx, &Change{Topics: topics, Reserved: true})
+		if err == nil {
+			return nil
+		}
+		if !wait.Sleep(ctx, time.Second) {
+			return &catalogserver.Error{Failure: catalogserver.Unknown, Remark: "the change was made only in part: " + err.Error()}
+		}
+	}
 }
 
 // write sends a change to the catalog, syncs, and runs its Cleanup if it has one. No other sync comes between the steps

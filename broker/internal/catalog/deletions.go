@@ -27,6 +27,9 @@ func (c *Catalog) SubmitDeletions(r *rpc.Request, deletions []Change) error {
 				r.FailInPart(fmt.Sprintf("%d of %d are deleted, those before %s, whose deletion is not confirmed", i, len(deletions), name), err)
 				return
 			}
+			if succeeded := deletions[i].Succeeded; succeeded != nil {
+				succeeded()
+			}
 		}
 		s.deps.AfterRegistered(func() {
 			defer r.Recover()

@@ -29,6 +29,8 @@ const (
 	Level           = "level"
 	SettingsChanged = "settings"
 	Unread          = "unread"
+	UnreadDeleted   = "unread_deleted"
+	QueuesKept      = "queues_kept"
 	ConsumerStalled = "consumer_stalled"
 	AdminChange     = "change"
 	Backup          = "backup"

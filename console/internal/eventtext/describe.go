@@ -70,6 +70,10 @@ func Describe(e *state.Event) string {
 		return "Client " + f["client"] + " of consumer group " + f["group"] + " has finished nothing for five minutes. Messages that it holds: " + f["messages"]
 	case broker.EventUnread:
 		return describeUnread(f)
+	case broker.EventUnreadDeleted:
+		return describeUnreadDeletion(f)
+	case broker.EventQueuesKept:
+		return "topic " + f["topic"] + " keeps " + f["queues"] + " read queues instead of " + f["requested"] + ". Unread messages in the others: " + f["messages"]
 	case broker.EventChange:
 		return describeChange(f)
 	case broker.EventBackup:
@@ -79,6 +83,14 @@ func Describe(e *state.Event) string {
 		return f["to"] + " downloaded a backup from " + e.Node
 	}
 	return strings.TrimSpace(e.Node + " " + e.Kind + " " + formatFields(f)) // of a newer release
+}
+
+func describeUnreadDeletion(f map[string]string) string {
+	subject := "topic " + f["topic"]
+	if f["topic"] == "" {
+		subject = "consumer group " + f["group"]
+	}
+	return subject + " was deleted. Unread messages: " + f["messages"]
 }
 
 func describeElection(e *state.Event) string {

@@ -67,6 +67,7 @@ const categories: Record<string, [TextKey, Tone?] | undefined> = {
   election: ["election", "info"], transferred: ["election", "info"], started: ["node"], stopped: ["node"], drained: ["node"], undrained: ["node"],
   disk_stalled: ["storage", "critical"], disk_full: ["storage", "critical"], damaged: ["storage", "critical"], disk_free: ["storage", "ok"], repaired: ["storage", "ok"],
   object_damaged: ["storage", "critical"], consumer_stalled: ["consumers", "warning"],
+  unread_deleted: ["consumers", "warning"], queues_kept: ["consumers", "warning"],
   member_repair: ["membership"],
   address_taken: ["node", "warning"], address_returned: ["node", "ok"],
   member_added: ["membership"], member_promoted: ["membership"], member_demoted: ["membership"], member_removed: ["membership"],

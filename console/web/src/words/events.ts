@@ -38,6 +38,8 @@ export function eventInChinese(e: Event): string {
     change: changeInChinese(f),
     backup: `${f.to} 从 ${e.node} 备份了该组`,
     consumer_stalled: `消费者组 ${f.group} 的客户端 ${f.client} 已有五分钟没有处理完任何消息，它持有 ${f.messages} 条消息`,
+    unread_deleted: `${f.topic ? `主题 ${f.topic}` : `消费者组 ${f.group}`} 已被删除，其中有 ${f.messages} 条未读消息`,
+    queues_kept: `主题 ${f.topic} 保留 ${f.queues} 个读队列，未减为 ${f.requested} 个，因为其余队列中还有 ${f.messages} 条未读消息`,
     unread: `清理策略删除了主题 ${f.topic} 中消费者组 ${f.group} 未读的消息，共 ${f.messages} 条`,
   };
   return texts[e.kind] ?? e.text;

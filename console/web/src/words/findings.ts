@@ -69,6 +69,8 @@ export const findingsInChinese: Record<string, [summary: string, action: string]
   consumer_behind: ["{consumer} 的消费延迟为 {seconds}，堆积 {lag} 条消息。", checkGroup],
   retry_backlog: ["{consumer} 有 {count} 条消息等待重试。最早的消息已等待 {seconds}。", "请启动它的消费者，或排查它们为何不消费重试消息。raftmq group lag {consumer} 会显示重试队列。"],
   consumer_paused: ["{consumer} 已暂停，堆积了 {lag} 条消息。最早的消息已等待 {seconds}。", "请在控制台或用 raftmq group resume {consumer} 恢复消费。"],
+  unread_hidden: ["主题 {topic} 有 {count} 条未读消息，消费者无法获取。", "请为该主题设置读权限，并使读队列数不少于写队列数。raftmq topic describe {topic} 会显示这些设置。"],
+  unread_given_up: ["最近一小时内，清理策略或删除操作放弃了 {group} 中的未读消息。", "请运行 raftmq events，查看涉及的主题或消费者组以及是谁做了更改。"],
   dead_letters: ["{consumer} 在最近 {seconds}内产生了 {count} 条死信。", "请修复消费者，然后在控制台或用 raftmq dlq resend {consumer} 重发死信。"],
   messages_skipped: ["在 {consumer} 中，{by} 跳过了 {for} 订阅的 {count} 条 {topic} 消息。", "待所有客户端都订阅这些消息后，请用 raftmq group reset {consumer} --topic {topic} --to skipped 重新投递。"],
   inconsistent_subscriptions: ["{consumer} 的客户端订阅关系不一致，消息可能被跳过或一直未被读取。", "请让所有客户端使用相同的订阅关系。raftmq group describe {consumer} 会列出它们。"],
