@@ -18,8 +18,11 @@ const (
 	AttributeAliases     = "follower.aliases"
 )
 
-// NoBatchQueues is why a broker refuses batch consume queues.
-const NoBatchQueues = "batch consume queues are not supported"
+// AttributeQueueType with the value QueueTypeBatch lets a pull exceed its count of messages. The storage is the same.
+const (
+	AttributeQueueType = "queue.type"
+	QueueTypeBatch     = "BatchCQ"
+)
 
 const unspecified = "UNSPECIFIED"
 
@@ -71,12 +74,7 @@ var OfTopics = Attributes{
 		Name: AttributeExpireUnread, Check: oneOf("true", "false"),
 		Input: Switch, Default: "false", LiteOnly: true, Help: "let a lite topic expire although it has unread messages",
 	},
-	{Name: "queue.type", Check: func(value string) error {
-		if value == "BatchCQ" {
-			return errors.New(NoBatchQueues)
-		}
-		return oneOf("SimpleCQ")(value)
-	}},
+	{Name: AttributeQueueType, Check: oneOf("SimpleCQ", QueueTypeBatch)},
 }
 
 // DedupWindowMax is the longest de-duplication window.

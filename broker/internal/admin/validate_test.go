@@ -19,7 +19,7 @@ func TestAlterAttributes(t *testing.T) {
 		{"-message.type, +queue.type=SimpleCQ", map[string]string{"queue.type": "SimpleCQ", "reserve.time": "5"}},
 		{"message.type=DELAY", nil},
 		{"+message.type", nil},
-		{"+queue.type=BatchCQ", nil},
+		{"+queue.type=batch", nil},
 		{"+cleanup.policy=COMPACT", nil},
 		{"+message.type=LITE,+lite.topic.expiration=43201", nil},
 		{"+unknown=1", nil},

@@ -6,7 +6,6 @@ import (
 
 	"github.com/raftmq/raftmq/broker/internal/ingest"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
-	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
@@ -49,7 +48,7 @@ func unsupportedProperty(name, value, properties string, sent *ingest.Properties
 			return "only a topic of type PRIORITY has priorities; set the type with raftmq topic create --type PRIORITY, when every member runs a release that has it"
 		}
 	case message.PropertyInnerNum:
-		return topicattr.NoBatchQueues
+		return "a message cannot contain others; send them as an ordinary batch"
 	}
 	return ""
 }

@@ -31,6 +31,7 @@ func (q *pull) decode(r *rpc.Request) error {
 		h.MaxMsgNums = DefaultBatchSize
 	}
 	q.from, q.max = offset.Queue(h.QueueOffset), int(min(h.MaxMsgNums, pullMessages))
+	q.bytesMax = BytesMax
 	return nil
 }
 
@@ -82,6 +83,7 @@ func (p *puller) check(r *rpc.Request, q *pull) error {
 		return rpc.Refuse(rpc.ErrBadParameter, "queueId[%d] is illegal, topic:[%s] topicConfig.readQueueNums:[%d] consumer:[%s]", h.QueueID, h.Topic, q.topic.ReadQueues, r.Client)
 	}
 	q.key = consumequeue.Key{Topic: q.topic.ID, Queue: h.QueueID}
+	q.limitBatchByBytes(r)
 	if from := p.State.Translate(q.key, q.from); from != q.from { // the client got its offset before a restore or a recovery
 		q.from = max(from, p.State.Range(q.key).Min)
 	}

@@ -92,21 +92,22 @@ func (p *puller) Rules() []rpc.Rule {
 
 // pull is a decoded pull.
 type pull struct {
-	header  protocol.PullMessageHeader
-	from    offset.Queue
-	max     int
-	key     consumequeue.Key
-	group   *state.Group
-	topic   *state.Topic
-	filter  selector.Selector
-	grant   *quota.Grant // limits the next read; nil if no quota applies
-	tags    string       // what the client was subscribed to when it was checked last; "" if that was not known, or the request says it itself
-	leads   bool         // we answered as the leader when it was checked last
-	pinned  bool         // a client redirected to broker id 0 would reach this member again, see isPinned
-	resets  uint32       // the next generation of the group's offset that is a reset after this pull came; 0: not looked up yet
-	turn    *turn        // nil unless a lite pull consumer sent it
-	events  uint64       // LongPolls.events before it was first checked
-	checked atomic.Int64 // units below this queue offset were seen and did not match, by a parked pull
+	header   protocol.PullMessageHeader
+	from     offset.Queue
+	max      int
+	bytesMax int
+	key      consumequeue.Key
+	group    *state.Group
+	topic    *state.Topic
+	filter   selector.Selector
+	grant    *quota.Grant // limits the next read; nil if no quota applies
+	tags     string       // what the client was subscribed to when it was checked last; "" if that was not known, or the request says it itself
+	leads    bool         // we answered as the leader when it was checked last
+	pinned   bool         // a client redirected to broker id 0 would reach this member again, see isPinned
+	resets   uint32       // the next generation of the group's offset that is a reset after this pull came; 0: not looked up yet
+	turn     *turn        // nil unless a lite pull consumer sent it
+	events   uint64       // LongPolls.events before it was first checked
+	checked  atomic.Int64 // units below this queue offset were seen and did not match, by a parked pull
 
 	instance   clients.Puller // who sent it, when it was checked last
 	generation uint32         // of the group's offset, when it was checked last

@@ -17,7 +17,7 @@ func (p *puller) deferForQuota(r *rpc.Request, q *pull) bool {
 	read := quota.Read{
 		Subjects: quota.Subjects{User: r.Account.UserName(), Topic: q.topic.Name, Group: q.group.Name},
 		Messages: q.max,
-		Bytes:    BytesMax,
+		Bytes:    q.bytesMax,
 		Pull:     true,
 		Idle:     !p.hasMessages(q),
 		Resume:   func() { p.resumeAfterQuota(r, q) },

@@ -223,7 +223,7 @@ func (b *batchReader) read(run []consumequeue.Unit) {
 	}
 	for len(run) > 0 && !b.full {
 		part := run[:min(len(run), MessagesPerTimeCheck)]
-		body, n, taken, err := b.puller.State.AppendWanted(b.res.body, b.q.key, b.res.next, part, b.q.grant.Bytes(BytesMax), b.accept)
+		body, n, taken, err := b.puller.State.AppendWanted(b.res.body, b.q.key, b.res.next, part, b.q.grant.Bytes(b.q.bytesMax), b.accept)
 		b.res.body = body
 		b.res.count += taken
 		b.left -= taken
@@ -242,7 +242,7 @@ func (b *batchReader) grow(run []consumequeue.Unit) {
 	for i := range run {
 		total += int(run[i].Size)
 	}
-	total = min(total, max(b.q.grant.Bytes(BytesMax)-len(b.res.body), int(run[0].Size)))
+	total = min(total, max(b.q.grant.Bytes(b.q.bytesMax)-len(b.res.body), int(run[0].Size)))
 	if b.res.body == nil {
 		b.res.body = b.puller.buffers.get(total)
 	} else {
