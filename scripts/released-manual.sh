@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Runs the recorded pages of the last release's manual against the present program, like scripts that its users have.
-# Every command must exit as its page says, and still print what the page shows.
+# Every command must exit as its page says, and still print what the page shows. It also runs the transcripts in
+# test/manual/testdata, as golden/NAME.golden.
 #
 #   scripts/released-manual.sh [PAGE ...]
 #
@@ -17,12 +18,13 @@ go build -o "$work/manual" ./test/manual
 TEST_BINARY=$(realpath "${TEST_BINARY:-$work/raftmq}")
 export TEST_BINARY
 git archive "$release" README.md docs examples/java examples/python-grpc test/manual | tar -x -C "$work"
+cp -r test/manual/testdata "$work/golden"
 cd "$work"
 
 # Edit the pages here if a wrong result of that release has been corrected since, with a line in CHANGELOG.md.
 
 mapfile -t recorded < <(sed -n 's/^\t"\(.*\.md\)":.*/\1/p' test/manual/main.go | sort -r) # the slow page on resizes starts early
-[ $# -gt 0 ] || set -- "${recorded[@]:?the release lists no recorded page}"
+[ $# -gt 0 ] || set -- "${recorded[@]:?the release lists no recorded page}" golden/*.golden
 
 # check PAGE prints one line, or the whole output if the page fails.
 check() {

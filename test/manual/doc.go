@@ -3,7 +3,8 @@
 //	go run ./test/manual                       checks all pages
 //	go run ./test/manual -record docs/apply.md writes the present output into a page and its translation
 //
-// scripts/released-manual.sh runs the pages of the last release with this command.
+// scripts/released-manual.sh runs the pages of the last release with this command, and the golden files in testdata.
+// Those are transcripts of released output that no page shows.
 //
 // Package transcript describes the blocks and the comparison. Where the prose says that the consumer prints
 // `received …`, the run waits for that line. A consumer and "raftmq server" keep running, as in a second terminal.

@@ -23,7 +23,6 @@ const (
 	createTopic = " && raftmq topic create orders --queues 2"
 	sixOrders   = ` && raftmq topic produce orders -m "order 1015" --count 6`
 	consumed    = " && raftmq topic consume orders --group billing --from first --count 6"
-	keyedOrder  = ` && raftmq topic produce orders --key 4711 -m "order 4711"`
 	deadLetter  = ` && raftmq topic create %DLQ%billing --queues 1 && raftmq topic produce %DLQ%billing --key 1014 -m "order 1014" --property RETRY_TOPIC=orders`
 	// twoReports is for the page of release 0.9.
 	twoReports = " && for run in before after; do raftmq bench produce --rate 1000 --duration 5s -n 127.0.0.1:9876 --out $run.json || exit; done"
@@ -72,11 +71,8 @@ var pages = map[string]string{
 	"docs/upgrades.md":             devUp,
 }
 
-// releasedPages has the pages in the last release's docs that are gone, or that assumed another cluster.
-var releasedPages = map[string]string{
-	"status.md":          devUp,
-	"troubleshooting.md": devUp + createTopic + sixOrders + consumed + keyedOrder + " && raftmq group pause billing && raftmq dev kill leader",
-}
+// isGolden reports whether a page is a file of testdata, which starts its own cluster.
+func isGolden(page string) bool { return filepath.Ext(page) == ".golden" }
 
 func main() {
 	record := flag.Bool("record", false, "write the output into the pages instead of checking it")
@@ -101,18 +97,14 @@ func run(names []string, record, released bool) error {
 	if err != nil {
 		return err
 	}
-	if released {
-		for name, start := range releasedPages {
-			pages["docs/"+name] = start
-		}
-	}
 	if len(names) == 0 {
 		names = slices.Sorted(maps.Keys(pages))
 	}
 	var failures []error
 	for _, name := range names {
 		fmt.Println("===", name)
-		if err := runPage(ctx, &session{binary: binary, recording: record, released: released}, name); err != nil {
+		s := &session{binary: binary, recording: record, released: released, piped: isGolden(name)}
+		if err := runPage(ctx, s, name); err != nil {
 			failures = append(failures, fmt.Errorf("%s: %w", name, err))
 		}
 	}
@@ -121,7 +113,7 @@ func run(names []string, record, released bool) error {
 
 func runPage(ctx context.Context, s *session, name string) (err error) {
 	start, known := pages[name]
-	if !known {
+	if !known && !isGolden(name) {
 		return errors.New("not a page with a transcript")
 	}
 	text, err := os.ReadFile(name)

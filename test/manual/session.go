@@ -48,6 +48,7 @@ type session struct {
 	binary    string
 	recording bool
 	released  bool // the page is that of an earlier release
+	piped     bool // the page shows wide tables as a pipe gets them
 
 	dir     string
 	exports string // declares the variables that the page has exported so far
@@ -103,7 +104,7 @@ func (s *session) follow(ctx context.Context, c transcript.Command, isShown bool
 		}
 	}
 	run := s.execute
-	if showsWideTable.MatchString(c.Line) && !s.released { // the pages of 0.10 show what a pipe gets
+	if showsWideTable.MatchString(c.Line) && !s.piped {
 		run = s.executeOnTerminal
 	} else if strings.HasPrefix(c.Line, "raftmq server") {
 		run = func(ctx context.Context, c transcript.Command) (string, error) { return s.startServer(ctx, c.Line) }
