@@ -5,25 +5,25 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/golang-lru"
+	lru "github.com/hashicorp/golang-lru/v2"
 )
 
 // Requesters remembers the clients that recently sent request-reply messages through this leader. It is safe for
 // concurrent use.
-type Requesters struct{ ids *lru.Cache }
+type Requesters struct{ ids *lru.Cache[string, struct{}] }
 
 // requestersMax is how many client ids are remembered. The least recently added is evicted first.
 const requestersMax = 8192
 
 func newRequesters() Requesters {
-	ids, _ := lru.New(requestersMax)
+	ids, _ := lru.New[string, struct{}](requestersMax)
 	return Requesters{ids}
 }
 
 // Add remembers a client id. It ignores ids longer than IDMax.
 func (r Requesters) Add(clientID string) {
 	if len(clientID) <= IDMax {
-		r.ids.Add(strings.Clone(clientID), nil)
+		r.ids.Add(strings.Clone(clientID), struct{}{})
 	}
 }
 

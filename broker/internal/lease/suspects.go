@@ -5,7 +5,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/hashicorp/golang-lru/simplelru"
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -27,7 +27,7 @@ const (
 // deaths again, and keeps the attempts that were counted. The zero value is ready.
 type deaths struct {
 	mu        sync.Mutex
-	byMessage *simplelru.LRU // of deathCount, by messageKey
+	byMessage *simplelru.LRU[messageKey, deathCount]
 }
 
 type messageKey struct {
@@ -45,7 +45,7 @@ func (d *deaths) of(q Queue, at offset.Queue) deathCount {
 	defer d.mu.Unlock()
 	if d.byMessage != nil {
 		if known, ok := d.byMessage.Peek(messageKey{q, at}); ok {
-			return known.(deathCount)
+			return known
 		}
 	}
 	return deathCount{}
@@ -67,7 +67,7 @@ func (d *deaths) add(p Popped) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.byMessage == nil {
-		d.byMessage, _ = simplelru.NewLRU(deathsMax, nil) // it fails only for a size that is not positive
+		d.byMessage, _ = simplelru.NewLRU[messageKey, deathCount](deathsMax, nil) // it fails only for a size that is not positive
 	}
 	d.byMessage.Add(key, count)
 }

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hashicorp/golang-lru/simplelru"
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/relay"
@@ -99,11 +99,11 @@ type requesterFinder struct {
 	groups *relay.Client
 
 	mu       sync.Mutex
-	searches *simplelru.LRU // of *search, by searchKey
+	searches *simplelru.LRU[searchKey, *search]
 }
 
 func newRequesterFinder(groups *relay.Client) *requesterFinder {
-	searches, _ := simplelru.NewLRU(searchesMax, nil) // fails only for a size below 1
+	searches, _ := simplelru.NewLRU[searchKey, *search](searchesMax, nil) // fails only for a size below 1
 	return &requesterFinder{groups: groups, searches: searches}
 }
 
@@ -112,7 +112,7 @@ func newRequesterFinder(groups *relay.Client) *requesterFinder {
 func (f *requesterFinder) find(key searchKey, r *rpc.Request) (group string, searching bool) {
 	f.mu.Lock()
 	if known, ok := f.searches.Get(key); ok {
-		if s := *known.(*search); s.group != "" || s.pending > 0 || !s.began.Before(r.Received) {
+		if s := *known; s.group != "" || s.pending > 0 || !s.began.Before(r.Received) {
 			f.mu.Unlock()
 			return s.group, s.pending > 0
 		}

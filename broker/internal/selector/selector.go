@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	lru "github.com/hashicorp/golang-lru"
+	lru "github.com/hashicorp/golang-lru/v2"
 
 	"github.com/raftmq/raftmq/broker/filter"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
@@ -50,7 +50,7 @@ func Parse(expressionType, expression string) (Selector, error) {
 
 // expressionCache holds the most recently used SQL92 expressions, including those that failed to compile. Some clients
 // send their expression with every pull, and all consumers of a consumer group use the same one.
-var expressionCache, _ = lru.New(128)
+var expressionCache, _ = lru.New[string, compileResult](128)
 
 type compileResult struct {
 	expression *filter.Expression
@@ -61,8 +61,7 @@ func compileCached(text string) (*filter.Expression, error) {
 	if len(text) > filter.LengthMax { // fails at once and is not cached: a heartbeat may carry megabytes of expressions
 		return filter.Compile(text)
 	}
-	if cached, ok := expressionCache.Get(text); ok {
-		c := cached.(compileResult)
+	if c, ok := expressionCache.Get(text); ok {
 		return c.expression, c.err
 	}
 	e, err := filter.Compile(text)

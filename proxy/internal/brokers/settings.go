@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hashicorp/golang-lru/simplelru"
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 	"golang.org/x/sync/singleflight"
 
 	"github.com/raftmq/raftmq/client"
@@ -32,7 +32,7 @@ type settings[V any] struct {
 	asking  singleflight.Group
 
 	mu    sync.Mutex
-	known *simplelru.LRU
+	known *simplelru.LRU[string, setting[V]]
 }
 
 type setting[V any] struct {
@@ -42,7 +42,7 @@ type setting[V any] struct {
 
 // NewSettings returns an empty cache that fetches settings with ask. unknown is the default.
 func NewSettings[V any](unknown V, ask func(ctx context.Context, name string) (V, error)) *settings[V] {
-	known, err := simplelru.NewLRU(SettingsMax, nil)
+	known, err := simplelru.NewLRU[string, setting[V]](SettingsMax, nil)
 	if err != nil {
 		panic(err) // only for a size that is not positive
 	}
@@ -121,7 +121,7 @@ func (s *settings[V]) last(name string) (last setting[V], ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if v, found := s.known.Get(name); found {
-		return v.(setting[V]), true
+		return v, true
 	}
 	return setting[V]{value: s.unknown}, false
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
-	lru "github.com/hashicorp/golang-lru"
+	lru "github.com/hashicorp/golang-lru/v2"
 	"golang.org/x/sync/singleflight"
 
 	"github.com/raftmq/raftmq/client"
@@ -37,8 +37,8 @@ const (
 type authenticator struct {
 	cluster  *brokers.Cluster
 	asking   singleflight.Group
-	verdicts *lru.Cache             // by broker group and credentials
-	answered atomic.Pointer[string] // the broker group that answered last
+	verdicts *lru.Cache[string, verdict] // by broker group and credentials
+	answered atomic.Pointer[string]      // the broker group that answered last
 }
 
 type verdict struct {
@@ -47,7 +47,7 @@ type verdict struct {
 }
 
 func newAuthenticator(cluster *brokers.Cluster) *authenticator {
-	verdicts, _ := lru.New(verdictsMax)
+	verdicts, _ := lru.New[string, verdict](verdictsMax)
 	return &authenticator{cluster: cluster, verdicts: verdicts}
 }
 
@@ -81,8 +81,8 @@ func (a *authenticator) accepts(ctx context.Context, c brokers.Credentials, used
 // acceptedBy returns the verdict of one broker group.
 func (a *authenticator) acceptedBy(ctx context.Context, broker string, c brokers.Credentials) (bool, error) {
 	key := broker + "\x00" + c.Key()
-	if known, ok := a.verdicts.Get(key); ok && time.Since(known.(verdict).at) < VerdictAge {
-		return known.(verdict).accepted, nil
+	if known, ok := a.verdicts.Get(key); ok && time.Since(known.at) < VerdictAge {
+		return known.accepted, nil
 	}
 	asked := a.asking.DoChan(key, func() (any, error) {
 		accepted, err := a.ask(broker, c)

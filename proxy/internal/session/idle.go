@@ -29,19 +29,19 @@ func (t *Table) Release(s *Session) {
 	if s.uses.Add(-1) > 0 {
 		return
 	}
-	var oldest any
+	var oldest *Session
 	t.mu.Lock()
 	if t.byID[s.sessionID] == s {
-		t.idle.Add(s, nil)
+		t.idle.Add(s, struct{}{})
 		if !s.isConsumer() {
-			t.connected.Add(s, nil)
+			t.connected.Add(s, struct{}{})
 		}
 	}
 	if t.connected.Len() > max(t.options.SessionsMax/connectedShare, 1) {
 		oldest, _, _ = t.connected.RemoveOldest()
 	}
 	t.mu.Unlock()
-	if oldest, ok := oldest.(*Session); ok && oldest.uses.Load() == 0 && !oldest.isConsumer() {
+	if oldest != nil && oldest.uses.Load() == 0 && !oldest.isConsumer() {
 		oldest.Brokers.Disconnect()
 	}
 }
@@ -49,8 +49,7 @@ func (t *Table) Release(s *Session) {
 // evictLocked ends the session that has been idle for the longest time, and reports false if none is idle.
 func (t *Table) evictLocked() bool {
 	for t.idle.Len() > 0 {
-		oldest, _, _ := t.idle.RemoveOldest()
-		if s := oldest.(*Session); s.uses.Load() == 0 {
+		if s, _, _ := t.idle.RemoveOldest(); s.uses.Load() == 0 {
 			t.removeLocked(s)
 			s.wasEvicted.Store(true)
 			t.cluster.Serving.Go(func() { s.leave(context.Background()) })

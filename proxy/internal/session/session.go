@@ -11,7 +11,7 @@ import (
 	"time"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
-	"github.com/hashicorp/golang-lru/simplelru"
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 	"google.golang.org/grpc/peer"
 
 	"github.com/raftmq/raftmq/proxy/internal/brokers"
@@ -223,14 +223,14 @@ type Table struct {
 	byID map[sessionID]*Session
 
 	// Sessions in the order in which they became idle. Some may be in use again.
-	idle      *simplelru.LRU
-	connected *simplelru.LRU // those that are no consumers, and may have connections to brokers
+	idle      *simplelru.LRU[*Session, struct{}]
+	connected *simplelru.LRU[*Session, struct{}] // those that are no consumers, and may have connections to brokers
 }
 
 // NewTable returns a table without sessions.
 func NewTable(cluster *brokers.Cluster, o Options) *Table {
-	idle, _ := simplelru.NewLRU(math.MaxInt, nil)
-	connected, _ := simplelru.NewLRU(math.MaxInt, nil)
+	idle, _ := simplelru.NewLRU[*Session, struct{}](math.MaxInt, nil)
+	connected, _ := simplelru.NewLRU[*Session, struct{}](math.MaxInt, nil)
 	return &Table{
 		cluster:       cluster,
 		options:       o,
