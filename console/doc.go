@@ -25,6 +25,7 @@
 //  5. visibility.go removes what the caller may not see. Errors are localizable (localize.go).
 //
 // The handlers share the local members (local.go), the addresses of the cluster file (topology.go) and clients of other nodes (peers.go, discovery.go).
+// They also share look-ups at the NameServers (nameservers.go), some response types (api_types.go) and the limits of the port (serving.go). Shared files use no handler.
 //
 // # Invariants
 //

@@ -18,14 +18,6 @@ type configHandler struct {
 	reloadConfig func() (Reloaded, error)
 }
 
-// Setting is one value of the effective configuration. Secrets are masked.
-type Setting struct {
-	Key    string `json:"key"`
-	Value  string `json:"value"`
-	Origin string `json:"origin"`          // default, file:line, or the name of a variable or flag
-	Waits  string `json:"waits,omitempty"` // the file's new value, which takes effect at the next start
-}
-
 // Configuration is the effective configuration of a process.
 type Configuration struct {
 	Node     string    `json:"node"`
@@ -45,12 +37,6 @@ type NodeConfiguration struct {
 	Admin string `json:"admin"`
 	Error string `json:"error,omitempty"`
 	Configuration
-}
-
-// Reloaded is the result of reloading the configuration.
-type Reloaded struct {
-	Changed []string `json:"changed"` // keys
-	Restart []string `json:"restart"` // keys whose new values wait for the next start
 }
 
 // ErrNoReload is the answer of a process that reads its configuration once.

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"time"
 
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/internal/admin"
@@ -88,9 +87,6 @@ func (h *consumerHandler) addQueueOwners(r *http.Request, c *broker.Consumer) {
 		}
 	}
 }
-
-// enrichTimeout limits the wait for optional details from other members.
-const enrichTimeout = 500 * time.Millisecond
 
 // ConsumerChange is the body of a request that creates or updates a consumer group. Absent fields keep their value, or
 // get the default.

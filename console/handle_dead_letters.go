@@ -149,9 +149,6 @@ func (h *consumerHandler) getDeadLetters() http.HandlerFunc {
 	})
 }
 
-// exportSuffix ends the path of an export.
-const exportSuffix = "/dead-letters/export"
-
 // exportDeadLetters streams the dead letters with their whole bodies, oldest first, as CSV or as one JSON object per
 // line.
 func (h *consumerHandler) exportDeadLetters(w http.ResponseWriter, r *http.Request) {

@@ -26,13 +26,6 @@ type healthHandler struct {
 // stalledMax is the age of a storage call from which on a member counts as not ready (design D12).
 const stalledMax = health.StalledAfter
 
-// check is one condition of a probe.
-type check struct {
-	name string
-	ok   bool
-	why  string // shown when it is not ok
-}
-
 // healthz: the process is alive, whatever its role. With ?verbose also what is known of the members' disks, good or bad: a restart heals
 // none of it.
 func (h *healthHandler) healthz(w http.ResponseWriter, r *http.Request) {

@@ -3,7 +3,6 @@ package console
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -79,11 +78,6 @@ func (h *memberHandler) transfer(w http.ResponseWriter, r *http.Request) {
 	h.onNode(w, r, &body, func(_ context.Context, n *raftlog.Node) error { return h.local.handOver(r, n, body.To) })
 }
 
-var (
-	errNegativeRate = errors.New("the rate must not be negative")
-	errBadAddress   = errors.New("the address is invalid")
-)
-
 func (h *memberHandler) addMember(w http.ResponseWriter, r *http.Request) {
 	var body NewMember
 	h.onNode(w, r, &body, func(ctx context.Context, n *raftlog.Node) error {
@@ -129,9 +123,6 @@ func (h *memberHandler) demoteMember(w http.ResponseWriter, r *http.Request) {
 		return h.local.auditMembership(r, eventtext.DemoteMember, member, h.layoutUpdater.demote(ctx, n, member))
 	})
 }
-
-// errPlaced refuses a change that the next move would undo or wait for.
-var errPlaced = errors.New("the cluster's layout decides where members run")
 
 // checkNotPlaced refuses to take the vote from a node on which the layout has a member. A further instance on that
 // node, as after a rejoin, may go.

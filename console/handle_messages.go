@@ -36,30 +36,6 @@ const (
 	scannedMax  = 2048    // messages that one request for a filtered list reads
 )
 
-// Message is a stored message in the form that the console shows.
-type Message struct {
-	Topic      string            `json:"topic"`
-	Queue      int32             `json:"queue"`
-	Offset     int64             `json:"offset"`
-	Position   int64             `json:"position"` // in the log of the broker group
-	ID         string            `json:"id"`       // offset message id: the store host and the physical offset
-	UniqueID   string            `json:"unique_id,omitempty"`
-	Keys       string            `json:"keys,omitempty"`
-	Tag        string            `json:"tag,omitempty"`
-	Sent       time.Time         `json:"sent"`
-	Sender     string            `json:"sender"`
-	Stored     time.Time         `json:"stored"`
-	Deliveries int32             `json:"deliveries"` // before this one
-	Properties map[string]string `json:"properties"`
-	Size       int               `json:"size"`     // bytes of the body
-	Encoding   string            `json:"encoding"` // of Body: text or base64
-	Body       string            `json:"body"`
-	Cut        bool              `json:"cut,omitempty"`  // Body is only its beginning
-	Flag       int32             `json:"flag,omitempty"` // the application's own
-	// Match is where the message has the text that was searched for.
-	Match *msgsearch.Match `json:"match,omitempty"`
-}
-
 // viewMessage converts a message, with at most limit bytes of its body. A body with an unknown compression stays
 // compressed.
 func viewMessage(m *message.Message, limit int) Message {
@@ -142,14 +118,6 @@ func (h *messageHandler) getMessages() http.HandlerFunc {
 		}
 		return all, true, err
 	})
-}
-
-// Story is a message with its delivery status in each consumer group.
-type Story struct {
-	Message Message         `json:"message"`
-	Groups  []broker.Fate   `json:"groups"`
-	Held    *broker.Waiting `json:"held,omitempty"`  // set while the message is scheduled or a half message
-	Ended   *broker.Ended   `json:"ended,omitempty"` // how its time as a scheduled or half message ended
 }
 
 func (h *messageHandler) getMessage() http.HandlerFunc {

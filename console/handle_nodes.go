@@ -100,23 +100,6 @@ func (h *nodeHandler) getNodes(w http.ResponseWriter, r *http.Request) {
 	reply(w, http.StatusOK, h.peers.discover(r))
 }
 
-// Drainer moves leadership and clients away from the members of this process.
-type Drainer interface {
-	Drain()
-	// Undrain returns when the members are back in service.
-	Undrain()
-	Drained() Drain
-}
-
-// Drain is the answer of GET, POST and DELETE /v1/drain: whether the process can be stopped without a request that
-// fails.
-type Drain struct {
-	Since time.Time `json:"since,omitzero"` // zero: it is not drained
-	Safe  bool      `json:"safe"`
-	// Waits lists the conditions that are not met yet.
-	Waits []string `json:"waits_for"`
-}
-
 func (h *nodeHandler) getDrain(w http.ResponseWriter, _ *http.Request) {
 	if d := h.requireDrainer(w); d != nil {
 		reply(w, http.StatusOK, d.Drained())

@@ -10,58 +10,7 @@ import (
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/console/internal/eventtext"
-	"github.com/raftmq/raftmq/internal/health"
 )
-
-// TierView is a member's view of the second tier. [broker.TierStatus] documents the fields.
-type TierView struct {
-	State        string    `json:"state"`
-	Archive      string    `json:"archive,omitempty"`
-	Owner        uint32    `json:"owner,omitempty"`
-	Intervals    int       `json:"intervals"`
-	Bytes        int64     `json:"bytes"`
-	Oldest       time.Time `json:"oldest,omitzero"`
-	LagMS        int64     `json:"lag_ms"`
-	LagBytes     int64     `json:"lag_bytes"`
-	Problem      string    `json:"problem,omitempty"`
-	FailingMS    int64     `json:"failing_ms,omitempty"`
-	Damaged      int       `json:"damaged_objects,omitempty"`
-	FirstDamaged string    `json:"first_damaged_object,omitempty"`
-}
-
-func viewTier(s broker.TierStatus) *TierView {
-	if s.State == "" || s.State == "off" {
-		return nil
-	}
-	return &TierView{
-		State:        s.State,
-		Archive:      s.Archive,
-		Owner:        s.Owner,
-		Intervals:    s.Intervals,
-		Bytes:        s.Bytes,
-		Oldest:       s.Oldest,
-		LagMS:        s.Lag.Milliseconds(),
-		LagBytes:     s.LagBytes,
-		Problem:      s.Problem,
-		FailingMS:    s.Failing.Milliseconds(),
-		Damaged:      s.Damaged,
-		FirstDamaged: s.FirstDamaged,
-	}
-}
-
-func (v *TierView) facts() health.Tier {
-	if v == nil {
-		return health.Tier{}
-	}
-	return health.Tier{
-		State:         v.State,
-		Problem:       v.Problem,
-		Failing:       time.Duration(v.FailingMS) * time.Millisecond,
-		Lag:           time.Duration(v.LagMS) * time.Millisecond,
-		DamagedObject: v.FirstDamaged,
-		Intervals:     v.Intervals,
-	}
-}
 
 // TierSizes is the answer of GET /v1/groups/{group}/tier/topics.
 type TierSizes struct {

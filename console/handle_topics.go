@@ -206,9 +206,6 @@ func deleteTopic(r *http.Request, _ struct{}) (change, error) {
 	}, nil
 }
 
-// appliedEvery is the interval at which a handler polls the local member for a change.
-const appliedEvery = 20 * time.Millisecond
-
 // newRetention is the body of POST /v1/groups/{group}/topics/{topic}/loss.
 type newRetention struct {
 	Retention string `json:"retention"` // as in TopicChange

@@ -244,3 +244,6 @@ func (in targets) isEmpty(ctx context.Context, leader admin.Leader, topic string
 	}
 	return !slices.ContainsFunc(slices.Collect(maps.Values(stats.OffsetTable)), func(q protocol.TopicOffset) bool { return q.MaxOffset > q.MinOffset })
 }
+
+// appliedEvery is the interval at which a handler polls the local member for a change.
+const appliedEvery = 20 * time.Millisecond

@@ -107,3 +107,11 @@ func (k *bufferedResponse) Header() http.Header { return k.header }
 func (k *bufferedResponse) WriteHeader(status int) { k.status = status }
 
 func (k *bufferedResponse) Write(b []byte) (int, error) { return k.body.Write(b) }
+
+// errPlaced refuses a change that the next move would undo or wait for.
+var errPlaced = errors.New("the cluster's layout decides where members run")
+
+var (
+	errNegativeRate = errors.New("the rate must not be negative")
+	errBadAddress   = errors.New("the address is invalid")
+)

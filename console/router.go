@@ -215,3 +215,9 @@ func (c *Nodes) adminOfGroup(group string) (admin string) {
 	}
 	return ""
 }
+
+// enrichTimeout limits the wait for optional details from other members.
+const enrichTimeout = 500 * time.Millisecond
+
+// exportSuffix ends the path of an export.
+const exportSuffix = "/dead-letters/export"

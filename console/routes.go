@@ -15,16 +15,6 @@ import (
 	"github.com/raftmq/raftmq/internal/restore"
 )
 
-// route is one request of the API. openapi.json is generated from the routes.
-type route struct {
-	method, path string
-	requires     permission // required: a route without one is refused
-	serve        http.HandlerFunc
-	summary      string // one sentence
-	body, answer any    // values of their types, nil if there is none
-	query        []string
-}
-
 // api is the list of all routes under /v1.
 func (h *handlers) api() []route {
 	get, post, put, remove := http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete

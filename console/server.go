@@ -3,27 +3,13 @@ package console
 import (
 	"context"
 	"errors"
-	"log"
 	"net"
 	"net/http"
 	"sync"
-	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/raftmq/raftmq/console/internal/connlimit"
-)
-
-// Bounds on what a peer can make the admin port hold.
-const (
-	connectionsMax  = 256
-	headerBytesMax  = 16 << 10
-	bodyBytesMax    = 64 << 10
-	readTimeout     = 10 * time.Second
-	writeTimeout    = 90 * time.Second // longer than a profile of 60 s
-	changeTimeout   = 30 * time.Minute // adding a member lasts until it has caught up
-	idleTimeout     = 2 * time.Minute
-	shutdownTimeout = 2 * time.Second
 )
 
 // Server is the HTTP admin port: /healthz, /readyz, /startupz, /metrics and the JSON API under /v1 that the commands use.
@@ -85,19 +71,4 @@ func (s *Server) Run(ctx context.Context) error {
 		return err
 	}
 	return nil
-}
-
-type servingKey struct{}
-
-// serverContext is the context of a change in several steps. It ends with the server, and not with the page that asked: nobody would hear which steps are missing.
-func serverContext(r *http.Request) context.Context {
-	if serving, ok := r.Context().Value(servingKey{}).(context.Context); ok {
-		return serving
-	}
-	return r.Context()
-}
-
-// errorLog takes what net/http complains of.
-func errorLog(logger hclog.Logger) *log.Logger {
-	return logger.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug})
 }
