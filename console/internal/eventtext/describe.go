@@ -66,14 +66,8 @@ func Describe(e *state.Event) string {
 			by += " at " + from
 		}
 		return by + " changed settings: " + f["changed"]
-	case broker.EventConsumerStalled:
-		return "Client " + f["client"] + " of consumer group " + f["group"] + " has finished nothing for five minutes. Messages that it holds: " + f["messages"]
-	case broker.EventUnread:
-		return describeUnread(f)
-	case broker.EventUnreadDeleted:
-		return describeUnreadDeletion(f)
-	case broker.EventQueuesKept:
-		return "topic " + f["topic"] + " keeps " + f["queues"] + " read queues instead of " + f["requested"] + ". Unread messages in the others: " + f["messages"]
+	case broker.EventConsumerStalled, broker.EventUnread, broker.EventUnreadDeleted, broker.EventQueuesKept:
+		return describeConsumption(e.Kind, f)
 	case broker.EventChange:
 		return describeChange(f)
 	case broker.EventBackup:
@@ -83,6 +77,18 @@ func Describe(e *state.Event) string {
 		return f["to"] + " downloaded a backup from " + e.Node
 	}
 	return strings.TrimSpace(e.Node + " " + e.Kind + " " + formatFields(f)) // of a newer release
+}
+
+func describeConsumption(kind string, f map[string]string) string {
+	switch kind {
+	case broker.EventConsumerStalled:
+		return "Client " + f["client"] + " of consumer group " + f["group"] + " has finished nothing for five minutes. Messages that it holds: " + f["messages"]
+	case broker.EventUnreadDeleted:
+		return describeUnreadDeletion(f)
+	case broker.EventQueuesKept:
+		return "topic " + f["topic"] + " keeps " + f["queues"] + " read queues instead of " + f["requested"] + ". Unread messages in the others: " + f["messages"]
+	}
+	return describeUnread(f)
 }
 
 func describeUnreadDeletion(f map[string]string) string {
