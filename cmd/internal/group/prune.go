@@ -14,6 +14,7 @@ import (
 
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/cmd/internal/migrate"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/units"
 	"github.com/raftmq/raftmq/internal/when"
@@ -55,7 +56,7 @@ func newPrune(env command.Environment) *cobra.Command {
 offsets, retries and dead letters. The command lists them and asks first.
 
 It keeps system consumer groups, paused ones, and those whose last use is unknown, such as one that was never used.
-It also keeps those whose dead letters or retries another consumer group reads.`,
+It also keeps those whose dead letters or retries another consumer group reads, and those of an unfinished migration.`,
 		Example: "  raftmq group prune --idle 30d --dry-run\n  raftmq group prune --idle 7d --prefix cache- --yes",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if p.idle <= 0 {
@@ -111,8 +112,13 @@ func (p *pruner) run(cmd *cobra.Command, c *cluster) error {
 func (p *pruner) candidates(ctx context.Context, c *cluster) (names []string, err error) {
 	var configs []protocol.SubscriptionGroupConfig
 	err = admin.Retry(ctx, c.client, func() (err error) { configs, err = c.admin.Groups(ctx, ""); return err })
+	all := map[string]bool{}
 	for _, g := range configs {
-		if !message.IsSystemGroup(g.GroupName) && strings.HasPrefix(g.GroupName, p.prefix) {
+		all[g.GroupName] = true
+	}
+
+	for _, g := range configs {
+		if !message.IsSystemGroup(g.GroupName) && !migrate.NeedsGroup(g.GroupName, all) && strings.HasPrefix(g.GroupName, p.prefix) {
 			names = append(names, g.GroupName)
 		}
 	}

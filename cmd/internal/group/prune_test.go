@@ -78,3 +78,17 @@ func TestListAndPrune(t *testing.T) {
 		t.Errorf("these are left:\n%s", list)
 	}
 }
+
+func TestPruneKeepsWhatAMigrationNeeds(t *testing.T) {
+	c := commandtest.NewCluster(t, 1)
+	c.MustClient("topic", "create", "orders")
+	for _, group := range []string{"raftmq_migrate", "raftmq_migrate_billing", "billing", "forgotten"} {
+		c.MustClient("group", "reset", group, "--topic", "orders", "--to", "first")
+	}
+
+	var found pruning
+	err := json.Unmarshal([]byte(c.MustClient("group", "prune", "-o", "json", "--idle", "1ns", "--yes")), &found)
+	if err != nil || len(found.Groups) != 1 || found.Groups[0].Group != "forgotten" {
+		t.Errorf("%+v, %v", found, err)
+	}
+}
