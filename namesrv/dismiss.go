@@ -18,21 +18,49 @@ const dismissDelay = time.Second
 // dismissed marks a connection that is about to be closed.
 type dismissed struct{}
 
-// expectLeader records a registration or heartbeat of m. A leader is expected again within a third of its timeout,
-// which is three heartbeats by default. A follower only starts the wait for the first leader.
-func (t *table) expectLeader(now time.Time, m *member) {
-	if due := now.Add(m.timeout / 3); t.leaderDue.IsZero() || (m.id == 0 && due.After(t.leaderDue)) {
+// due returns when m is expected again: within a third of its timeout, which is three heartbeats by default.
+func (m *member) due() time.Time { return m.seen.Add(m.timeout / 3) }
+
+// expectLeader records a registration or heartbeat of m. A follower only starts the wait for the first leader.
+func (t *table) expectLeader(m *member) {
+	if due := m.due(); t.leaderDue.IsZero() || (m.id == 0 && due.After(t.leaderDue)) {
 		t.leaderDue = due
 	}
 }
 
-// checkCutOff notes whether no leader of any broker group reaches this NameServer any more, as on the minority side of
-// a partition. When that begins, it dismisses all clients, so that their next poll already goes to another NameServer.
+// isCutOff reports whether neither a leader nor a majority of any broker group reaches this NameServer, as on the
+// minority side of a partition.
+func (t *table) isCutOff(now time.Time) bool {
+	due := cmp.Or(t.leaderDue, t.firstLeaderDue)
+	if due.IsZero() || !now.After(due) {
+		return false
+	}
+	return !slices.ContainsFunc(t.live(""), func(g *group) bool { return g.isWithinReach(now) })
+}
+
+// isWithinReach reports whether enough members are heard to elect a leader, however long that takes. A RocketMQ broker
+// needs no election and may send no heartbeats, so it counts for as long as it is registered.
+func (g *group) isWithinReach(now time.Time) bool {
+	var heard, size int
+	for _, m := range g.members {
+		if m.raftSize == 0 {
+			return true
+		}
+		if !now.After(m.due()) {
+			heard++
+			size = max(size, m.raftSize)
+		}
+	}
+	return heard > size/2
+}
+
+// checkCutOff dismisses all clients when this NameServer becomes cut off, so that their next poll already goes to
+// another.
 func (s *Server) checkCutOff() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	was, due := s.mu.cutOff, cmp.Or(s.mu.table.leaderDue, s.mu.table.firstLeaderDue)
-	s.mu.cutOff = !due.IsZero() && s.clock.Now().After(due)
+	was := s.mu.cutOff
+	s.mu.cutOff = s.mu.table.isCutOff(s.clock.Now())
 	switch {
 	case s.mu.cutOff && !was:
 		s.logger.Warn("no leader reaches this NameServer; it closes its clients' connections, so that they ask another")
@@ -41,7 +69,7 @@ func (s *Server) checkCutOff() {
 			return true
 		})
 	case was && !s.mu.cutOff:
-		s.logger.Info("a leader reaches this NameServer again")
+		s.logger.Info("a broker group reaches this NameServer again")
 	}
 }
 

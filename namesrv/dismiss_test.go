@@ -2,12 +2,14 @@ package namesrv
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/raftmq/raftmq/remoting"
+	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // countingClient is a client that counts its connections.
@@ -47,10 +49,10 @@ func TestANameServerWithoutLeadersSendsItsClientsElsewhere(t *testing.T) {
 				}
 				for second := range 4*poll + 1 {
 					if c.leader(second) {
-						b.register(leader, "l:10911", 0, 1, "orders")
+						b.registerAs(leader, "l:10911", 0, 1, registerBody(1, "orders"), "raftmqTopics", "full", protocol.RegisterMembersField, "3")
 					}
 					if c.follower(second) {
-						b.register(follower, "f:10911", 1, 1)
+						b.registerAs(follower, "f:10911", 1, 1, registerBody(1), "raftmqTopics", "full", protocol.RegisterMembersField, "3")
 					}
 					if second%poll == 0 { // ask fails the test unless there is an answer
 						b.ask(tool, 106, nil)
@@ -67,4 +69,68 @@ func TestANameServerWithoutLeadersSendsItsClientsElsewhere(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestANameServerThatAMajorityReachesKeepsItsClients(t *testing.T) {
+	for name, c := range map[string]struct {
+		size, left int // members before and after the leader falls silent
+		oneAddress bool
+		keeps      bool
+	}{
+		"two of three":                   {3, 2, false, true},
+		"two of four":                    {4, 2, false, false},
+		"three of five":                  {5, 3, false, true},
+		"two of three behind a balancer": {3, 2, true, true},
+		"one of three behind a balancer": {3, 1, true, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, Options{}, func(b *bench) {
+				client, dials := b.countingClient("c")
+				defer client.Close()
+				members, _ := b.countingClient("m")
+				defer members.Close()
+
+				first := 0
+				for range 9 { // no registration expires
+					for id := first; id < c.size; id++ {
+						address := fmt.Sprintf("n%d:10911", id)
+						fields := []string{"raftmqTopics", "full", protocol.RegisterMembersField, fmt.Sprint(c.size)}
+						if c.oneAddress {
+							address = "balancer:10911"
+							fields = append(fields, protocol.RegisterNodeField, fmt.Sprint("n", id))
+						}
+						b.registerAs(members, address, id, 1, registerBody(1, "orders"), fields...)
+					}
+					if first == 0 {
+						b.ask(client, 105, nil, "topic", "orders")
+					}
+					first = c.size - c.left
+					<-time.After(time.Second)
+				}
+
+				b.ask(client, 105, nil, "topic", "orders")
+				if kept := dials.Load() == 1; kept != c.keeps {
+					t.Errorf("the client has connected %d times", dials.Load())
+				}
+			})
+		})
+	}
+}
+
+func TestARocketMQBrokerThatRegistersRarelyKeepsTheClients(t *testing.T) {
+	bubble(t, Options{}, func(b *bench) {
+		client, dials := b.countingClient("c")
+		defer client.Close()
+		master, _ := b.countingClient("m")
+		defer master.Close()
+
+		for range 3 {
+			b.registerAs(master, "m:10911", 0, 0, registerBody(0, "orders", "payments"))
+			b.ask(client, 105, nil, "topic", "orders")
+			<-time.After(9 * time.Second) // of a timeout of 10 s
+		}
+		if dials.Load() != 1 {
+			t.Errorf("the client has connected %d times", dials.Load())
+		}
+	})
 }

@@ -115,6 +115,7 @@ func (o *Options) decodeRegistration(r *remoting.Request) (*registration, error)
 		if reg.size, err = strconv.Atoi(size); err != nil || reg.size < 1 {
 			return nil, fmt.Errorf("%s %.64q is no number of members", protocol.RegisterMembersField, size)
 		}
+		reg.raftSize = reg.size
 	}
 	reg.label, _ = r.Ext.Get(protocol.RegisterTableField)
 	reg.since, _ = r.Ext.Get(protocol.RegisterSinceField)

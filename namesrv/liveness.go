@@ -29,7 +29,7 @@ func (t *table) heartbeat(now time.Time, broker, key string, id int64, timeout t
 		m.timeout = timeout
 	}
 	t.liveness.renew(now, m, conn)
-	t.expectLeader(now, m)
+	t.expectLeader(m)
 	return true
 }
 

@@ -68,6 +68,7 @@ type member struct {
 	contact      string          // see protocol.RegisterContactField
 	ticket       identity.Ticket // of those who may see contact
 	roster       roster
+	raftSize     int // see registration
 	id           int64
 	term         int64
 	version      version
@@ -114,6 +115,7 @@ type registration struct {
 	id              int64
 	claim           identity.Claim
 	size            int // of the group, 0: not said
+	raftSize        int // members of the Raft group, even if they share an address; 0 for a RocketMQ broker
 	version         version
 	timeout         time.Duration
 	conn            uint64
@@ -317,8 +319,9 @@ func (t *table) enter(now time.Time, g *group, r *registration) (changed bool) {
 	changed = changed || m.id != r.id || m.term != r.version.state
 	m.contact, m.ticket, m.roster = r.contact, r.claim.Ticket, r.roster
 	m.addr, m.haAddr, m.views, m.id, m.term, m.version, m.timeout = r.addr, r.haAddr, r.views, r.id, r.version.state, r.version, r.timeout
+	m.raftSize = r.raftSize
 	t.liveness.renew(now, m, r.conn)
-	t.expectLeader(now, m)
+	t.expectLeader(m)
 	if routesChanged {
 		t.index.groupChanged(g)
 	}
