@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -122,5 +123,26 @@ func TestAnOlderBrokerGroupGetsNoRelayedReply(t *testing.T) {
 			t.Errorf("%v after %v", err, time.Since(began))
 		}
 		c.checkReply(c.groups[1].leader(), r, 200*time.Millisecond)
+	})
+}
+
+// A search would wait for dead machines, only to be refused by the others.
+func TestNoRequesterIsSearchedWhileTheFeatureLevelIsHeld(t *testing.T) {
+	simulate(t, []int{1}, func(c *cluster) {
+		var searches atomic.Int32
+		c.groups[0].level = state.LevelProgress
+		c.Configure = func(o *broker.Options) {
+			c.configureMember(o)
+			o.Host.OtherGroups = func() []broker.OtherGroup {
+				searches.Add(1)
+				return nil
+			}
+		}
+		c.start(c.groups...)
+		c.run(15 * time.Second) // a new leader waits for every requester
+
+		if err := c.reply(c.groups[0].leader(), "elsewhere", "x"); !client.IsCode(err, protocol.SystemError) || searches.Load() > 0 {
+			t.Errorf("%v after %d searches", err, searches.Load())
+		}
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/clock"
 	"github.com/raftmq/raftmq/broker/internal/relay"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -30,6 +31,7 @@ import (
 
 // replier serves replies.
 type replier struct {
+	state      *state.State
 	sender     *sender
 	producers  clients.Producers
 	gate       *rpc.Gate
@@ -47,6 +49,7 @@ const RequesterGrace = 10 * time.Second
 
 func newReplier(d *Deps) *replier {
 	h := &replier{
+		state:        d.State,
 		sender:       newSender(d),
 		producers:    d.Producers,
 		gate:         d.Gate,

@@ -12,6 +12,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/relay"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -48,6 +49,10 @@ func (h *replier) Lead(ctx context.Context) {
 // passOn sends r to the broker group of its requester, or parks it until that is found. It returns false, and leaves r
 // to the caller, if no other broker group has the requester. unknown is the answer if r runs out of time.
 func (h *replier) passOn(r *rpc.Request, to replyAddress, unknown error) bool {
+	if h.state.FeatureLevel() < state.LevelRules { // the others would refuse, and a dead member would delay that answer
+		return false
+	}
+
 	finder, left := h.elsewhere.Load(), time.Until(r.Deadline)
 	if finder == nil || left <= 0 || len(to.client) > clients.IDMax || len(to.user) > clients.IDMax {
 		return false
