@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/hex"
 	"strings"
+	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
 )
@@ -38,4 +39,37 @@ func escapedUnit(text []byte) (unit rune, ok bool) {
 	var two [2]byte
 	_, err := hex.Decode(two[:], text[2:6])
 	return rune(two[0])<<8 | rune(two[1]), err == nil
+}
+
+// hasEscapedWord reports whether text may have an ASCII letter or digit as a JSON escape, which few encoders write.
+func hasEscapedWord(text []byte) bool {
+	for {
+		_, rest, found := bytes.Cut(text, []byte("u00"))
+		if !found || len(rest) < 2 {
+			return false
+		}
+		var c [1]byte
+		if _, err := hex.Decode(c[:], rest[:2]); err == nil && isAlphanumeric(c[0]) {
+			return true
+		}
+		text = rest
+	}
+}
+
+// hasEntity reports whether text may have an entity of XML or HTML.
+func hasEntity(text []byte) bool {
+	for {
+		_, rest, found := bytes.Cut(text, []byte("&"))
+		if !found || len(rest) < 2 {
+			return false
+		}
+		if (rest[0] == '#' || isAlphanumeric(rest[0])) && isAlphanumeric(rest[1]) {
+			return true
+		}
+		text = rest
+	}
+}
+
+func isAlphanumeric(c byte) bool {
+	return c < utf8.RuneSelf && (unicode.IsLetter(rune(c)) || unicode.IsDigit(rune(c)))
 }

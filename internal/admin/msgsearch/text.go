@@ -19,15 +19,19 @@ import (
 const (
 	// escapeDepth is how often JSON within a JSON string is unescaped.
 	escapeDepth = 3
+	// idPartMin is the shortest part of a message id that matches. A shorter number is in many ids by chance.
+	idPartMin = 8
 	// The characters that a Match shows around the text.
 	beforeMax, afterMax = 40, 120
 )
 
 // Text looks for a text in what the application has put into a message, and ignores letter case. That is the body, as
-// a person reads it, and the values of the tag, the keys and the application's properties. An id matches only as a
-// whole. A Text is for one goroutine.
+// a person reads it, and the values of the tag, the keys and the application's properties. It also matches a long
+// part of an id, and the whole name of an application's property or of the topic that the message has come from. A Text
+// is for one goroutine.
 type Text struct {
 	lower        []byte
+	clues        clues
 	needsUnicode bool   // it has letters beyond ASCII that have a case or more than one spelling
 	isASCII      bool   // otherwise a body may have it in GBK
 	hasSymbols   bool   // XML may have it as an entity
@@ -52,6 +56,7 @@ func NewText(text string) *Text {
 	t := &Text{lower: bytes.ToLower([]byte(text)), isASCII: utf8.RuneCountInString(text) == len(text)}
 	t.needsUnicode = strings.ContainsFunc(text, hasCase) || !norm.NFD.IsNormalString(text)
 	t.hasSymbols = !t.isASCII || strings.ContainsAny(text, `&<>"'`)
+	t.clues = newClues(t.lower, t.needsUnicode)
 	return t
 }
 
@@ -119,8 +124,12 @@ func (t *Text) find(m *message.Message) (property string, seen []byte, found boo
 	}
 	for name, value := range message.Properties(m.Properties) {
 		switch {
-		case isID(name) && strings.EqualFold(value, string(t.lower)):
+		case isID(name) && (t.equals(value) || t.isLongPartOf(value)):
 			return name, []byte(value), true
+		case isOrigin(name) && value != m.Topic && t.namesTopic(value):
+			return name, []byte(value), true
+		case t.equals(name) && isApplications(name) && !message.IsSystemProperty(name):
+			return name, []byte(name + "=" + value), true
 		case len(value) >= utf8.RuneCount(t.lower) && isApplications(name):
 			if seen, found = t.findIn([]byte(value)); found {
 				return name, seen, true
@@ -128,6 +137,23 @@ func (t *Text) find(m *message.Message) (property string, seen []byte, found boo
 		}
 	}
 	return "", nil, false
+}
+
+func (t *Text) equals(text string) bool { return bytes.EqualFold([]byte(text), t.lower) }
+
+func (t *Text) isLongPartOf(id string) bool {
+	return len(t.lower) >= idPartMin && t.isInReading([]byte(id))
+}
+
+// namesTopic reports whether the text is the name of a topic, with or without its namespace.
+func (t *Text) namesTopic(topic string) bool {
+	_, short, _ := strings.Cut(topic, "%")
+	return t.equals(topic) || t.equals(short)
+}
+
+// isOrigin reports whether a property names the topic of a retry, a dead letter or a discarded transaction.
+func isOrigin(property string) bool {
+	return property == message.PropertyRetryTopic || property == message.PropertyDLQOriginTopic || property == message.PropertyRealTopic
 }
 
 func isID(property string) bool {
@@ -148,15 +174,21 @@ func isApplications(property string) bool {
 }
 
 func (t *Text) findIn(stored []byte) ([]byte, bool) {
-	for seen := range t.readings(stored) {
-		if t.isInReading(seen) {
-			return seen, true
+	if t.clues.areIn(t.lowered(stored)) {
+		for seen := range t.readings(stored) {
+			if t.isInReading(seen) {
+				return seen, true
+			}
 		}
+	}
+	if t.hasSymbols && hasEntity(stored) {
+		seen := []byte(html.UnescapeString(string(stored)))
+		return seen, !bytes.Equal(seen, stored) && t.isInReading(seen)
 	}
 	return nil, false
 }
 
-// readings yields the ways in which a person may read stored bytes.
+// readings yields stored bytes as they are, without the escapes of JSON, and as GBK.
 func (t *Text) readings(stored []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		// The escapes of JSON are no part of its text: the number 0026 is not in "R\u0026D". They can be searched for as
@@ -173,9 +205,6 @@ func (t *Text) readings(stored []byte) iter.Seq[[]byte] {
 			}
 			text, isEscaped = plain, len(plain) < len(text) && bytes.IndexByte(plain, '\\') >= 0
 		}
-		if t.hasSymbols && bytes.IndexByte(stored, '&') >= 0 && !yield([]byte(html.UnescapeString(string(stored)))) {
-			return
-		}
 		if !t.isASCII && !utf8.Valid(stored) { // the console can show a body as GBK
 			if text, err := simplifiedchinese.GB18030.NewDecoder().Bytes(stored); err == nil && !bytes.ContainsRune(text, utf8.RuneError) {
 				yield(text)
@@ -188,12 +217,21 @@ func (t *Text) isInReading(text []byte) bool {
 	if t.needsUnicode {
 		return bytes.Contains(bytes.ToLower(norm.NFC.Bytes(text)), t.lower)
 	}
+	return bytes.Contains(t.lowered(text), t.lower)
+}
+
+// lowered returns a copy of text with its ASCII letters in lower case. The next call overwrites it.
+func (t *Text) lowered(text []byte) []byte {
 	t.buffer = append(t.buffer[:0], text...)
-	all := t.buffer
-	for i, c := range all {
-		all[i] = lowerASCII[c]
+	return toLowerASCII(t.buffer)
+}
+
+// toLowerASCII changes text in place, and returns it.
+func toLowerASCII(text []byte) []byte {
+	for i, c := range text {
+		text[i] = lowerASCII[c]
 	}
-	return bytes.Contains(all, t.lower)
+	return text
 }
 
 var lowerASCII = func() (table [256]byte) {

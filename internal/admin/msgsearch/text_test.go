@@ -35,7 +35,16 @@ func TestTextIsWhatAPersonSees(t *testing.T) {
 		{strings.Repeat("上", 99) + "x" + strings.Repeat("海", 999), "X", "…" + strings.Repeat("上", beforeMax) + "[x]" + strings.Repeat("海", afterMax) + "…"},
 		{"a", "euro", "region [Euro]pe"},
 		{"a", "0a0000013c1a", "UNIQ_KEY [0A0000013C1A]"},
-		{"a", "013C", ""}, {"a", "true", ""}, {"a", "cluster", ""}, {"a", "region", ""},
+		{"a", "013C", ""}, {"a", "true", ""}, {"a", "cluster", ""}, {"a", "regio", ""}, {"a", "wait", ""},
+		{"a", "Region", "region [region]=Europe"},
+		{"a", "00013c1a", "UNIQ_KEY 0A00[00013C1A]"},
+		{`"\u0052efund"`, "refund", `"[Refund]"`},
+		{`"\u0130zmir"`, "İzmir", `"[İzmir]"`},
+		{`"\u041C\u0438\u0440"`, "мир", `"[Мир]"`},
+		{"Vi\u00ea\u0323t", "việt", "[Việt]"},
+		{"\u1112\u1161\u11ab", "한", "[한]"},
+		{"\x81\x41 \x80", "丄 €", "[丄 €]"},
+		{"K&ouml;ln", "köln", "[Köln]"},
 	} {
 		m, text, got := message.Message{Body: []byte(c.body), Properties: added}, NewText(c.text), ""
 		if match := text.Find(m); match != nil {
@@ -43,6 +52,38 @@ func TestTextIsWhatAPersonSees(t *testing.T) {
 		}
 		if got != c.want || text.IsIn(m) != (c.want != "") {
 			t.Errorf("%q in %q: got %q, want %q", c.text, c.body, got, c.want)
+		}
+	}
+}
+
+func TestTextNamesTheTopicThatAMessageHasComeFrom(t *testing.T) {
+	for _, property := range []string{message.PropertyRetryTopic, message.PropertyDLQOriginTopic, message.PropertyRealTopic} {
+		for _, c := range []struct {
+			topic, origin, text string
+			want                bool
+		}{
+			{"%DLQ%billing", "Refunds", "refunds", true},
+			{"%DLQ%billing", "shop%refunds", "refunds", true},
+			{"%DLQ%billing", "refunds", "fund", false},
+			{"refunds", "refunds", "refunds", false},
+		} {
+			m := message.Message{Topic: c.topic, Properties: property + "\x01" + c.origin + "\x02"}
+			if got := NewText(c.text).IsIn(m); got != c.want {
+				t.Errorf("%s, %+v: got %t", property, c, got)
+			}
+		}
+	}
+}
+
+// Every conversion allocates.
+func TestABodyWithoutTheCluesIsNotConverted(t *testing.T) {
+	for _, body := range []string{"\x09\xff\\n&\x00订单", `{"a":"{\"b\":\"\\u8ba2\\u003c\"}"}`, "\xb6\xa9\xb5\xa5"} {
+		for _, query := range []string{"refund", `"b":"refund"`, "订单退款", "환불", "Köln", "возврат", "😀"} {
+			text := NewText(query)
+			stored := []byte(body)
+			if n := testing.AllocsPerRun(10, func() { text.findIn(stored) }); n > 0 {
+				t.Errorf("%s in %q: %v allocations", query, body, n)
+			}
 		}
 	}
 }
