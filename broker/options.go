@@ -271,6 +271,9 @@ type TransactionTiming struct {
 	Every time.Duration
 	// Most is the number of answered checks after which the message is moved to TRANS_CHECK_MAX_TIME_TOPIC. Default 15.
 	Most int
+	// SenderSilenceCounts makes a check count towards Most if it reaches the connection that sent the message and gets
+	// no answer. That is how most gRPC clients say that they do not know the outcome.
+	SenderSilenceCounts bool
 }
 
 // Reload applies the options that can change while the broker runs: AutoCreateGroup, FollowerReads, HotBytes, MessageBytesMax, AdminAllow, DedupWindow,

@@ -107,6 +107,51 @@ func TestAnIgnoredCheckDoesNotCount(t *testing.T) {
 	}
 }
 
+func TestOnlyTheSilenceOfTheSenderCanCount(t *testing.T) {
+	for name, c := range map[string]struct {
+		counts, senderJoins bool
+		others, discarded   int
+	}{
+		"by default":              {false, true, 0, 0},
+		"the sender alone":        {true, true, 0, 1},
+		"the sender among others": {true, true, 2, 1},
+		"only others":             {true, false, 2, 0},
+	} {
+		configure := func(o *Options) {
+			quickChecks(o)
+			o.Transactions.SenderSilenceCounts = c.counts
+		}
+		t.Run(name, func(t *testing.T) {
+			one(t, configure, func(t *testing.T, g *testGroup) {
+				g.waitTransactions()
+				g.nearby() // the sender needs an IP address
+				if c.senderJoins {
+					g.joinProducers(g.client, 0, "sender@1", nil) // it ignores checks
+				}
+				var others []*transactional
+				for i := range c.others {
+					p := newTransactional(g)
+					p.silent.Store(true)
+					g.joinProducers(p.client, 0, fmt.Sprint("plain@", i), nil)
+					others = append(others, p)
+				}
+
+				g.half(0, "T", "x")
+				g.pass(30 * time.Second)
+
+				if n := len(g.drain(0, message.CheckMaxTimeTopic, 0)); n != c.discarded {
+					t.Errorf("%d transactions were given up, want %d", n, c.discarded)
+				}
+				for i, p := range others {
+					if p.count() < 2 {
+						t.Errorf("producer %d got %d checks, want one between any two of the sender", i, p.count())
+					}
+				}
+			})
+		})
+	}
+}
+
 func TestATransactionThatNobodyAnswersEndsAfterTwoHours(t *testing.T) {
 	race.SkipLong(t)
 	one(t, nil, func(t *testing.T, g *testGroup) {

@@ -21,6 +21,8 @@ import (
 //  2. The checks of one transaction go to the producers of its producer group in turn. A producer that accepts or
 //     answers none for a whole check interval loses its turn.
 //  3. After an unanswered check, so many producers are asked at once that Timing.Most intervals reach them all.
+//  4. With Timing.SenderSilenceCounts, an interval of silence from the message's own sender is an answer for rule 1:
+//     that producer has a checker.
 //
 // It has at most one entry for each open transaction, plus those of ended transactions until the next prune.
 type checkAttempts struct {
@@ -44,10 +46,11 @@ type checkAttempt struct {
 
 // sentCheck is a check that was sent to one or more producers.
 type sentCheck struct {
-	number    int
-	topic     string // of the message
-	producers int
-	reached   bool // at least one of them
+	number        int
+	topic         string // of the message
+	producers     int
+	reached       bool // at least one of them
+	reachedSender bool // the connection that sent the message
 }
 
 func newCheckAttempts(timing Timing) *checkAttempts {
@@ -100,6 +103,10 @@ func (c *checkAttempts) begin(at offset.Queue) checkAttempt {
 	}
 	if a.last.reached && a.last.number > a.lastAnswered {
 		a.unanswered, a.lostTurns = a.unanswered+1, a.lostTurns+a.last.producers
+		if a.last.reachedSender && c.timing.SenderSilenceCounts {
+			a.lastAnswered = a.last.number
+			a.lostTurns-- // the next number passes the sender's turn on
+		}
 	}
 	a.last.reached, a.notBefore = false, time.Now().Add(c.timing.Every)
 	return *a
@@ -135,6 +142,15 @@ func (c *checkAttempts) recordResult(at offset.Queue, number int, reached bool) 
 		a.lostTurns, a.turnSince = a.lostTurns+a.last.producers, now
 	}
 	a.notBefore = now.Add(c.timing.scanInterval())
+}
+
+// recordSenderReached records that the check with the given number reached the sender of the message.
+func (c *checkAttempts) recordSenderReached(at offset.Queue, number int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if a := c.byOffset[at]; a != nil && a.last.number == number {
+		a.last.reachedSender = true
+	}
 }
 
 // awaitedTopic returns the topic of a transaction whose latest check has no answer yet, or else "".

@@ -18,7 +18,7 @@
 //
 //  1. A half message ends once. Only the first commit or rollback has an effect.
 //  2. The number of a check is replicated before the check is sent, and rises only after a producer has answered the
-//     previous check.
+//     previous check. The configuration can make the silence of the message's sender an answer.
 //  3. Only producers that may publish to a message's topic get a check for it.
 //  4. A discarded message is resumed at most once.
 //

@@ -112,6 +112,7 @@ func (m *member) open() (err error) {
 		return err
 	}
 	o.OnLimit, o.IsBrokerHost, o.AdminAdvice = p.refusals.noteConnection, p.namedHosts.Has, p.adminAdvice()
+	o.Transactions.SenderSilenceCounts = setsCheckMax(p.current(), g.Name)
 	listeners := map[string]net.Listener{}
 	for _, at := range m.ports() {
 		ln, err := p.listen(at.name, at.address)

@@ -233,3 +233,14 @@ func namesrvOptions(c *config.Config, ln net.Listener, logger hclog.Logger) (nam
 		},
 	}, nil
 }
+
+// setsCheckMax reports whether the operator has chosen the transaction.check_max of a broker group.
+func setsCheckMax(c *config.Loaded, group string) bool {
+	listed := c.WithLayout(nil)
+	g := groupOf(listed, group)
+	if g == nil { // it was added later, with the settings of the first
+		g = &listed.Brokers[0]
+	}
+	isChanged := g.Transaction.CheckMax != config.DefaultBroker().Transaction.CheckMax // a broker.conf leaves no origin
+	return isChanged || c.Origin("broker."+g.Name+".transaction.check_max") != "default"
+}

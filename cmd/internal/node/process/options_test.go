@@ -1,6 +1,8 @@
 package process
 
 import (
+	"os"
+	"path/filepath"
 	"reflect"
 	"strings"
 	"testing"
@@ -99,4 +101,31 @@ func sameDefaults(t *testing.T, configured, own any) (compared int) {
 		}
 	}
 	return compared
+}
+
+func TestCheckMaxIsSetEvenToItsDefault(t *testing.T) {
+	const group = `broker "a" {
+  peer "n0" {
+    raft = "127.0.0.1:40911"
+    client = "127.0.0.1:10911"
+  }
+`
+	file := filepath.Join(t.TempDir(), "cluster.hcl")
+	for rest, want := range map[string]bool{
+		"}": false,
+		`transaction { check_after = "1s" }` + "\n}":       false,
+		"transaction { check_max = 15 }\n}":                true,
+		"}\ndefaults {\ntransaction { check_max = 15 }\n}": true,
+	} {
+		if err := os.WriteFile(file, []byte(group+rest), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		c, err := config.Load(config.Source{File: file})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if setsCheckMax(c, "a") != want || setsCheckMax(c, "added") != want {
+			t.Errorf("%q: want %t for the listed broker group and for an added one", rest, want)
+		}
+	}
 }
