@@ -55,8 +55,27 @@ func (c connection) files(environ []string) tlsport.Files {
 	return filesOf(append(defaults, environ...))
 }
 
-// dialer returns nil for plain text.
-func (c connection) dialer(environ []string) (func(context.Context, string) (net.Conn, error), error) {
+// dialer returns how a command reaches NameServers and brokers; nil stands for plain TCP.
+func (c connection) dialer(environ []string) (machine.Dialer, error) {
+	dial, err := c.tlsDialer(environ)
+	shortcut, found := invocation.FindShortcut(environ)
+	if err != nil || !found {
+		return dial, err
+	}
+
+	if dial == nil {
+		dial = new(plainDialer).dial
+	}
+	return func(ctx context.Context, address string) (net.Conn, error) {
+		if address == shortcut.Advertised {
+			address = shortcut.Inside
+		}
+		return dial(ctx, address)
+	}, nil
+}
+
+// tlsDialer returns nil for plain text.
+func (c connection) tlsDialer(environ []string) (func(context.Context, string) (net.Conn, error), error) {
 	files, from := c.files(environ), c.from
 	if filesOf(environ) != (tlsport.Files{}) {
 		from = authorityVariable + ", " + certificateVariable + ", " + keyVariable

@@ -111,14 +111,17 @@ func (o *serverCommand) base() config.Config {
 			g.Peers[0].Listen = at("0.0.0.0", o.clientPort) // an empty host would follow the advertised one
 		}
 	}
-	inside := at("127.0.0.1", o.clientPort)
-	listensEverywhere := o.listen == "0.0.0.0" || o.listen == "::" || (o.listen == "" && !config.IsLoopback(o.host))
-	if invocation.InContainer(o.settings.Env.Environ) && listensEverywhere && g.Peers[0].Client != inside {
-		// For docker exec. The advertised address leads nowhere from inside, or back in through the gateway, which may not administer.
-		g.Peers[0].Views = config.TableOf(map[string]string{"127.0.0.0/8": inside})
-	}
 	c.Brokers = []config.Broker{g}
 	return c
+}
+
+// insideAddress returns where a command in the same container reaches the broker, or "" if that is not on loopback.
+func (o *serverCommand) insideAddress() string {
+	listensEverywhere := o.listen == "0.0.0.0" || o.listen == "::" || (o.listen == "" && !config.IsLoopback(o.host))
+	if !listensEverywhere {
+		return ""
+	}
+	return config.JoinAddress("127.0.0.1", o.clientPort)
 }
 
 // check checks what goes into the configuration without having been read by it.
@@ -191,5 +194,7 @@ func (o *serverCommand) run(cmd *cobra.Command) (err error) {
 	c.Namesrv.Addrs = base.Namesrv.Addrs
 	server.Options = process.Options{Env: o.settings.Env, Config: c, PidFile: o.pidFile, Initial: initial}
 	server.NameServer = net.JoinHostPort(o.host, strconv.Itoa(o.namesrvPort))
+	shortcut := invocation.Shortcut{Advertised: c.Brokers[0].Peers[0].Client, Inside: o.insideAddress()}
+	defer shortcut.Publish(o.settings.Env.Environ)()
 	return process.RunServer(ctx, server)
 }

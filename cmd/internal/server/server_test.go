@@ -1,14 +1,19 @@
 package server
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"maps"
+	"net"
 	"os"
 	"regexp"
 	"testing"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/cmd/internal/invocation"
 	"github.com/raftmq/raftmq/config"
+	"github.com/raftmq/raftmq/internal/machine"
 )
 
 // The NameServer and the broker are reachable at the host that --host advertises, and the broker registers with its own
@@ -32,21 +37,37 @@ func TestServerListensOnTheAdvertisedHost(t *testing.T) {
 }
 
 func TestCommandsInsideTheContainerReachItsBroker(t *testing.T) {
-	image := []string{"RAFTMQ_HEALTH_DIR=/dev/shm/raftmq"}
+	image := []string{"RAFTMQ_HEALTH_DIR=" + t.TempDir()}
 	for _, c := range []struct {
 		environ                       []string
 		host, listen, advertise, want string
 	}{
-		{image, "127.0.0.1", "0.0.0.0", "", ""},
+		{image, "127.0.0.1", "0.0.0.0", "", "127.0.0.1:10911"},
 		{image, "127.0.0.1", "0.0.0.0", "127.0.0.1:20911", "127.0.0.1:10911"},
 		{image, "10.0.0.10", "", "", "127.0.0.1:10911"},
-		{image, "10.0.0.10", "172.17.0.2", "", ""},
-		{nil, "127.0.0.1", "0.0.0.0", "127.0.0.1:20911", ""},
+		{image, "10.0.0.10", "172.17.0.2", "", "10.0.0.10:10911"},
+		{nil, "127.0.0.1", "0.0.0.0", "127.0.0.1:20911", "127.0.0.1:20911"},
 	} {
 		o := &serverCommand{host: c.host, listen: c.listen, advertise: c.advertise, clientPort: 10911}
 		o.settings.Env.Environ = c.environ
-		if got := maps.Collect(o.base().Brokers[0].Peers[0].Views.All())["127.0.0.0/8"]; got != c.want {
-			t.Errorf("%+v: clients on loopback are told %q", c, got)
+		base := o.base()
+		peer := base.Brokers[0].Peers[0]
+		if views := maps.Collect(peer.Views.All()); len(views) > 0 {
+			t.Errorf("%+v: some clients are not told the advertised address: %v", c, views)
+		}
+
+		withdraw := invocation.Shortcut{Advertised: peer.Client, Inside: o.insideAddress()}.Publish(c.environ)
+		dial, err := command.DialerFor(&base, c.environ)
+		withdraw()
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		network := machine.Simulated{Dial: func(_ context.Context, address string) (net.Conn, error) { return nil, errors.New(address) }}
+		for address, want := range map[string]string{peer.Client: c.want, "other:10911": "other:10911"} {
+			if _, dialled := network.Bind(dial)(t.Context(), address); dialled.Error() != want {
+				t.Errorf("%+v: for %s, a command dials %v", c, address, dialled)
+			}
 		}
 	}
 }
