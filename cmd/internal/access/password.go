@@ -1,9 +1,7 @@
 package access
 
 import (
-	"bufio"
 	"fmt"
-	"io"
 	"os"
 	"strings"
 
@@ -11,6 +9,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/internal/usertext"
 )
 
 const passwordBytesMax = 256 << 10
@@ -35,7 +34,10 @@ func (p *password) read(cmd *cobra.Command, env command.Environment, user string
 	if command.IsTerminal(env.Stdin) {
 		return p.ask(cmd, env.Stdin.(*os.File), user)
 	}
-	line, _ := bufio.NewReader(io.LimitReader(env.Stdin, passwordBytesMax+1)).ReadString('\n')
+	line, err := usertext.FirstLine(env.Stdin, passwordBytesMax+1)
+	if err != nil {
+		return "", command.Usagef("the password on standard input: %w", err)
+	}
 	if len(line) > passwordBytesMax {
 		return "", command.Usagef("the password on standard input is longer than %d KiB", passwordBytesMax>>10)
 	}

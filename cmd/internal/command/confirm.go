@@ -1,10 +1,11 @@
 package command
 
 import (
-	"bufio"
 	"fmt"
 	"io"
 	"strings"
+
+	"github.com/raftmq/raftmq/internal/usertext"
 )
 
 // Confirm asks a question that only "y" or "yes" answers. The answer is no if the question, or a plan that the command
@@ -15,7 +16,7 @@ func Confirm(in io.Reader, out io.Writer, question string) bool {
 		fmt.Fprintln(out)
 		return false
 	}
-	line, _ := bufio.NewReader(io.LimitReader(in, 4096)).ReadString('\n')
+	line, _ := usertext.FirstLine(in, 4096) // what cannot be read is no consent
 	if line == "" {
 		fmt.Fprintln(out) // nobody pressed return
 	}
