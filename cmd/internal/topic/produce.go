@@ -66,6 +66,7 @@ is checked before the first message is sent.
 body, tag, keys, flag and properties, unless an option replaces them. It gets a new message id, and is not delayed
 or part of a transaction again. A body that is a JSON object, array or number is sent as its JSON text. CSV needs a
 header with the column body; a column properties.NAME is a property, and others are left out with a warning.
+A message without its old id and position is no copy: a property such as DELAY delays it, unless you add --delay 0s.
 
 Messages are sent in batches, to several queues at once. Those with the same keys share a queue, and each queue gets
 its messages in the order of the input. The printed lines always stand for the first messages of the input, so a
@@ -101,7 +102,7 @@ topic, --key chooses that queue too. If the topic's producers have a selector of
 	cmd.Flags().StringVar(&o.liteTopic, "lite-topic", "", "`NAME` of the messages' lite topic in a topic of type LITE")
 	cmd.Flags().StringSliceVar(&o.lightQueues, "light-queue", nil, "`NAMES` of the light queues that list the messages, separated by commas; %LMQ% may be left out")
 	cmd.Flags().Var(&o.properties, "property", "message property as `NAME=VALUE`; may be repeated")
-	cmd.Flags().StringVar(&o.delayTime, "delay", "", "deliver the messages after `DURATION`, such as 90s or 2h")
+	cmd.Flags().StringVar(&o.delayTime, "delay", "", "deliver the messages after `DURATION`, such as 90s or 2h; 0s ignores the delay properties of the input")
 	cmd.Flags().StringVarP(&o.input, "input", "i", "raw", "input `FORMAT`: raw bodies, or json or csv as other commands print it")
 	command.CompleteFlag(cmd, "input", "raw", "json", "csv")
 	command.AddEncoding(cmd)
@@ -281,7 +282,7 @@ var errNoQueue = errors.New("--keep-queue needs the field queue")
 func (o *topicProduceCommand) message(topic string, r record) *client.Message {
 	m := &client.Message{Topic: topic, Body: r.Body, Flag: r.Flag, DelayLevel: o.delay, Properties: map[string]string{}}
 	maps.Copy(m.Properties, r.Properties)
-	if o.delay != 0 || o.delayTime != "" {
+	if o.replacesDelays() {
 		for _, name := range msgformat.DelayProperties {
 			delete(m.Properties, name)
 		}
@@ -289,6 +290,9 @@ func (o *topicProduceCommand) message(topic string, r record) *client.Message {
 	maps.Copy(m.Properties, o.properties)
 	return m
 }
+
+// replacesDelays reports whether a flag takes the place of the delay properties in the input.
+func (o *topicProduceCommand) replacesDelays() bool { return o.delay != 0 || o.delayTime != "" }
 
 // compose returns the message for a record of the input, with its queue.
 func (o *topicProduceCommand) compose(ctx context.Context, queues *chooser, r record) (*outgoing, error) {

@@ -134,9 +134,19 @@ func (o *topicProduceCommand) warn(cmd *cobra.Command, r record) {
 	} else if list != "" {
 		fmt.Fprintf(cmd.ErrOrStderr(), "warning: these fields are not sent: %s; put a field into properties to send it as a property\n", list)
 	}
-	if len(r.Doubts) > 0 {
-		o.warnOfDoubts(cmd, fmt.Sprintf("first in message %d of the input: ", r.number), r.Doubts)
+	if doubts := append(o.delayDoubts(r), r.Doubts...); len(doubts) > 0 {
+		o.warnOfDoubts(cmd, fmt.Sprintf("first in message %d of the input: ", r.number), doubts)
 	}
+}
+
+// delayDoubts names the properties that delay a message. They may be left over from an export.
+func (o *topicProduceCommand) delayDoubts(r record) (all []msgformat.Doubt) {
+	for _, name := range msgformat.DelayProperties {
+		if r.Properties[name] != "" && !o.replacesDelays() {
+			all = append(all, msgformat.Doubt{Subject: "the property " + name, Reason: "delays the message; to deliver it at once, add --delay 0s"})
+		}
+	}
+	return all
 }
 
 func (o *topicProduceCommand) warnOfDoubts(cmd *cobra.Command, where string, doubts []msgformat.Doubt) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raftmq/raftmq/internal/msgformat"
 	"github.com/raftmq/raftmq/internal/usertext"
 )
 
@@ -76,6 +77,30 @@ func TestABrokenMessageInAPipeGetsNoWarning(t *testing.T) {
 		}
 		if r.err == nil || said.Len() > 0 {
 			t.Errorf("%s: got the error %v and the warning %q", input, r.err, &said)
+		}
+	}
+}
+
+func TestADelayInTheInputIsNamedOrTurnedOff(t *testing.T) {
+	t.Parallel()
+	for _, name := range msgformat.DelayProperties {
+		for flag, want := range map[string]int{"": 1, "0s": 0} {
+			var said strings.Builder
+			cmd := new(cobra.Command)
+			cmd.SetErr(&said)
+			o := topicProduceCommand{input: "csv", delayTime: flag, warned: map[string]bool{}}
+			if err := o.addDelay(); err != nil {
+				t.Fatal(err)
+			}
+
+			var r record
+			for r.Draft, r.err = range o.readerOf(strings.NewReader("body,properties." + name + "\na,3\nb,3\n")) {
+				o.warn(cmd, r)
+			}
+
+			if sent := o.message("copy", r).Properties; len(sent) != want || strings.Count(said.String(), "--delay 0s") != want {
+				t.Errorf("%s with --delay %q: sent %v, and said %q", name, flag, sent, &said)
+			}
 		}
 	}
 }
