@@ -52,6 +52,7 @@ func (f *flags) with(cmd *cobra.Command, group string, do func(ctx context.Conte
 			return command.Usagef("--since: %w", err)
 		}
 		f.filter.Since = since
+		command.WarnOfFuture(cmd, since)
 	}
 	ctx, cancel := invocation.WithSignals(cmd.Context())
 	defer cancel()

@@ -86,6 +86,7 @@ func (o *options) run(cmd *cobra.Command) error {
 	if !r.query.To.IsZero() && !r.query.From.Before(r.query.To) {
 		return command.Usagef("--to %s is not after the start time, %s", when.Zoned(r.query.To), when.Zoned(r.query.From))
 	}
+	command.WarnOfFuture(cmd, r.query.From)
 	all, err := r.read()
 	if err != nil {
 		return err

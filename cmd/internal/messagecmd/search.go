@@ -46,6 +46,7 @@ could not search a broker group. With -o json, each message is a line that raftm
 			if err := o.check(); err != nil {
 				return err
 			}
+			command.WarnOfFuture(cmd, o.query.From)
 			return o.client.Connect(func(c *client.Client) error { return o.run(cmd, c, args[0]) })
 		},
 	}
@@ -53,7 +54,7 @@ could not search a broker group. With -o json, each message is a line that raftm
 	o.client.AddBroker(cmd)
 	o.output.Add(cmd)
 	cmd.ValidArgsFunction = o.client.CompleteTopics()
-	cmd.Flags().StringVar(&o.query.Text, "text", "", "`TEXT` in the body, the tag, a key or the value of a property, in any letter case")
+	cmd.Flags().StringVar(&o.query.Text, "text", "", "`TEXT` in the body, the tag, a key, a property or the message id, in any letter case")
 	cmd.Flags().StringVar(&o.query.Tags, "tags", "", "`TAGS`, such as \"a || b\"")
 	cmd.Flags().StringVar(&o.query.SQL, "sql", "", "SQL92 `EXPRESSION` on the properties")
 	cmd.Flags().StringVar(&o.from, "from", "", "stored at or after this `TIME`, such as 2h or \"2026-01-31 14:00\"")

@@ -78,6 +78,6 @@ func (p *searchPrinter) finish(waiting []searchPart) {
 	}
 	if p.matches == 0 && len(waiting) == 0 {
 		fmt.Fprintln(p.notes, "not searched: expired messages, and delayed, scheduled and half messages that are still pending")
-		fmt.Fprintln(p.notes, "--text leaves out the properties that brokers and libraries add; --sql searches those")
+		fmt.Fprintln(p.notes, "--text leaves out most properties that brokers and libraries add; --sql searches those")
 	}
 }

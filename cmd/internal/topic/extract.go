@@ -54,6 +54,7 @@ func (o *topicExtractCommand) run(cmd *cobra.Command, dir string) (err error) {
 		if from, err = when.Parse(o.from, time.Now()); err != nil {
 			return command.Usagef("--from: %w", err)
 		}
+		command.WarnOfFuture(cmd, from)
 	}
 	group, err := raftlog.StoredGroup(vfs.OS(), dir)
 	if err != nil {
