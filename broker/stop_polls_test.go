@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -54,5 +55,21 @@ func TestAStoppingMemberLeavesNoLongPollOpen(t *testing.T) {
 			g := newTestGroup(t, 1, func(*Options) {})
 			check(t, g, g.leader(), 0)
 		})
+	})
+}
+
+// The consumer repeats its pulls after 3 s, and must not find the connection still open then.
+func TestAnErrorThatIsKeptFromAGoClientDelaysNoStop(t *testing.T) {
+	one(t, nil, func(t *testing.T, g *testGroup) {
+		list := &remoting.Command{Code: protocol.CodeGetConsumerListByGroup, Language: protocol.Go, Version: 317, Ext: fields("consumerGroup", "G")}
+		outcome := make(chan error, 1)
+		g.client.Go(g.members[0].addr(), list, time.Minute, func(_ *remoting.Command, err error) { outcome <- err })
+		g.pass(500 * time.Millisecond)
+
+		began := time.Now()
+		g.stop(0)
+		if err := <-outcome; err == nil || time.Since(began) > 2*time.Second {
+			t.Errorf("the stop took %v, and the request ended with %v", time.Since(began), err)
+		}
 	})
 }

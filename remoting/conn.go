@@ -20,6 +20,13 @@ import (
 // replies.
 const lingerTime = time.Second
 
+// settleTime is how long a draining connection must be silent before it is closed. A proxy that closes with a reset
+// would otherwise drop the last responses.
+const settleTime = 50 * time.Millisecond
+
+// lastReadsTime bounds how long a draining connection goes on answering a peer that never pauses.
+const lastReadsTime = 300 * time.Millisecond
+
 // connIDs numbers connections. Nothing depends on the numbers but that they differ.
 var connIDs atomic.Uint64
 
@@ -63,6 +70,7 @@ type Conn struct {
 	resetsOnDeath atomic.Bool // see resetOnDeath
 
 	draining   atomic.Bool
+	readUntil  time.Time             // see readsAgain; owned by the reader
 	unwritable atomic.Pointer[error] // why; nil: it can be written
 	closing    chan struct{}         // closed by shut
 	done       chan struct{}         // closed when both goroutines have ended
@@ -269,7 +277,9 @@ func (c *Conn) drain() {
 
 // finish waits until everything received is answered and written, and says so to the peer. It reports whether what that had still sent is to be read.
 func (c *Conn) finish() bool {
+	hasWaited := false
 	for c.flow.busy() || !c.writer.queue.empty() {
+		hasWaited = true
 		if !c.flow.awaitRoom() {
 			return false
 		}
@@ -277,12 +287,27 @@ func (c *Conn) finish() bool {
 			return true
 		}
 	}
+	if c.o.serves && c.readsAgain(hasWaited) {
+		return true
+	}
 	half, ok := c.nc.(interface{ CloseWrite() error })
 	if !ok || errors.Is(half.CloseWrite(), errors.ErrUnsupported) {
 		return false
 	}
 	c.mute(errDraining, lingerTime) // a peer that has broken the connection may have sent something before
 	return true
+}
+
+// readsAgain reports whether a draining connection, which has answered all that it has read, looks for more requests.
+// Some clients notice only by a timeout that one was left in the socket.
+func (c *Conn) readsAgain(hasWaited bool) bool {
+	now := time.Now()
+	if c.readUntil.IsZero() {
+		c.readUntil = now.Add(lastReadsTime)
+		return true
+	}
+	hasJustWritten := now.Sub(c.opened)-time.Duration(c.writer.lastWrite.Load()) < settleTime
+	return now.Before(c.readUntil) && (hasWaited || hasJustWritten)
 }
 
 // Oneway sends a request that wants no response. It returns when the request is queued; its memory is the caller's again. An error wraps ErrNotSent.

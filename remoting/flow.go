@@ -14,6 +14,7 @@ type flowControl struct {
 
 	inFlight     atomic.Int64 // unanswered requests that are not parked
 	parked       atomic.Int64 // see Request.Park
+	tooLate      atomic.Int64 // those of both kinds that wait in Request.ReplyTooLate
 	inFlightSize atomic.Int64 // bytes of all unanswered requests, parked or not
 	room         wait.Bell    // tells the reader to check again whether it may read, or whether a drain is complete
 	paused       atomic.Bool  // the reader is in awaitRead, so the writer must ring room when it makes progress
@@ -44,7 +45,8 @@ func (f *flowControl) release(r *Request) {
 		f.room.Ring()
 	}
 	if parked {
-		if f.parked.Add(-1) == 0 && f.conn.draining.Load() {
+		f.parked.Add(-1)
+		if f.conn.draining.Load() {
 			f.room.Ring()
 		}
 	} else {
@@ -64,13 +66,13 @@ func (f *flowControl) reserveParked() bool {
 
 // leave removes one request from the in-flight count.
 func (f *flowControl) leave() {
-	if n := f.inFlight.Add(-1); (n == 0 && f.conn.draining.Load()) || n == int64(f.conn.o.limits.InFlight)-1 {
+	if n := f.inFlight.Add(-1); f.conn.draining.Load() || n == int64(f.conn.o.limits.InFlight)-1 {
 		f.room.Ring()
 	}
 }
 
-// busy reports whether any received request is unanswered.
-func (f *flowControl) busy() bool { return f.inFlight.Load() > 0 || f.parked.Load() > 0 }
+// busy reports whether any received request is unanswered, except those whose peer is meant to time out.
+func (f *flowControl) busy() bool { return f.inFlight.Load()+f.parked.Load() > f.tooLate.Load() }
 
 // crowded reports whether this connection has too many unanswered requests or unsent responses. A client ignores its
 // unsent bytes and keeps reading, because most of what it reads are the responses to those requests.

@@ -164,7 +164,7 @@ func (f *frameReader) fill() error {
 			last = time.Now().Add(lingerTime)
 			f.c.nc.SetReadDeadline(last)
 		case f.c.draining.Load():
-			return errDraining
+			return f.fillBriefly()
 		}
 		n, err := f.c.nc.Read(f.buf[f.w:])
 		if n > 0 {
@@ -185,6 +185,26 @@ func (f *frameReader) fill() error {
 			return err
 		}
 	}
+}
+
+// fillBriefly is fill for a draining connection: it returns errDraining if the peer is silent.
+func (f *frameReader) fillBriefly() error {
+	if !time.Now().Before(f.c.readUntil) {
+		return errDraining
+	}
+
+	f.c.nc.SetReadDeadline(time.Now().Add(settleTime))
+	n, err := f.c.nc.Read(f.buf[f.w:])
+	if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) { // nothing more will come
+		f.c.readUntil = time.Now()
+	}
+	if n == 0 {
+		return errDraining
+	}
+
+	f.lastRead = time.Now()
+	f.w += n
+	return nil
 }
 
 // count notes that something came after a silence.

@@ -101,6 +101,21 @@ func (r *Request) ReplyCode(code int32, remark string) {
 	r.Reply(&Command{Code: code, Remark: remark})
 }
 
+// ReplyTooLate is Reply after a delay that outlasts the peer's timeout. A draining connection does not wait for it.
+func (r *Request) ReplyTooLate(delay time.Duration, resp *Command) {
+	if r.Answered() {
+		return
+	}
+
+	flow := &r.Conn.flow
+	flow.tooLate.Add(1)
+	flow.room.Ring()
+	time.AfterFunc(delay, func() {
+		flow.tooLate.Add(-1)
+		r.Reply(resp)
+	})
+}
+
 // Discard ends the request without a reply, where RocketMQ sends none. The peer runs into its timeout.
 func (r *Request) Discard() {
 	if r.answered.CompareAndSwap(false, true) {

@@ -242,7 +242,7 @@ func (s *Server) isDraining() bool {
 	return s.draining
 }
 
-// Drain ends the server in order: 1 listeners close, so that clients dial elsewhere; 2 connections are read no more;
+// Drain ends the server in order: 1 listeners close, so that clients dial elsewhere; 2 connections are read until they fall silent;
 // 3 each peer is told when everything it had asked was answered and written, and what it had sent meanwhile is served, as far as that
 // wants no answer; 4 it is closed then, or when ctx ends. Drain returns when all are
 // closed. Who parks requests must release them at the same time, or they last until ctx ends. Calls after the first wait

@@ -461,6 +461,46 @@ func TestDrainAnswersWhatIsUnderWay(t *testing.T) {
 	})
 }
 
+func TestDrainAnswersWhatArrivesMeanwhile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPeer(t, ServerOptions{Handler: HandlerFunc(func(r *Request) {
+			time.AfterFunc(time.Duration(r.Code)*time.Second, func() { r.ReplyCode(0, "") })
+		})})
+		p.send(Command{Code: 2, Opaque: 1})
+		go p.server.Drain(t.Context())
+		time.AfterFunc(time.Second, func() { p.send(Command{Opaque: 2}) })
+
+		for _, want := range []int32{1, 2} {
+			if got := p.receive(); got.Opaque != want {
+				t.Errorf("got %+v, want the answer to %d", got, want)
+			}
+		}
+		answered := time.Now()
+		if err := p.closedFor(); err != errDraining || time.Since(answered) < settleTime {
+			t.Errorf("closed %v after the last answer: %v", time.Since(answered), err)
+		}
+	})
+}
+
+func TestDrainWaitsNeitherForALateReplyNorForAPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPeer(t, ServerOptions{Handler: HandlerFunc(func(r *Request) { r.ReplyTooLate(time.Hour, &Command{}) })})
+		p.send(Command{})
+		go p.server.Drain(t.Context())
+
+		began := time.Now()
+		frame, _ := AppendFrame(nil, &Command{})
+		for range time.Tick(settleTime / 2) {
+			if _, err := p.nc.Write(frame); err != nil {
+				break
+			}
+		}
+		if err := p.closedFor(); err != errDraining || time.Since(began) > 2*lastReadsTime {
+			t.Errorf("closed after %v: %v", time.Since(began), err)
+		}
+	})
+}
+
 func TestDrainEndsWithItsContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPeer(t, ServerOptions{Handler: HandlerFunc(func(r *Request) {})})

@@ -26,14 +26,19 @@ func (r *Request) Reply(resp *remoting.Command) {
 			resp = rewrite(r.Hosts, new(*resp)) // a copy, so that other responses stay on the stack
 		}
 	}
-	if r.OnResponse != nil && !r.Answered() {
-		r.OnResponse(Exchange{r.Code, resp.Code, r.LongPoll, r.IsOneway()}, max(time.Since(r.Received), r.replyAfter))
-	}
+	r.observe(resp, 0)
 	if r.replyAfter > 0 {
 		r.replyLater(*resp)
 		return
 	}
 	r.Request.Reply(resp)
+}
+
+// observe tells OnResponse of a response that is sent after delay.
+func (r *Request) observe(resp *remoting.Command, delay time.Duration) {
+	if r.OnResponse != nil && !r.Answered() {
+		r.OnResponse(Exchange{r.Code, resp.Code, r.LongPoll, r.IsOneway()}, max(time.Since(r.Received)+delay, r.replyAfter))
+	}
 }
 
 // NeedsLeaderAsStoreHost reports whether a look-up of messages may come from RocketMQ's admin library. That library

@@ -20,13 +20,20 @@ func (r *Request) ReplyError(resp *remoting.Command) {
 			c.offsetQueryFailed.Store(time.Now().UnixNano())
 		}
 	}
+
+	var delay time.Duration
 	if r.Rule.ErrorDelay != nil {
-		if wait := r.Rule.ErrorDelay(r, resp); wait > 0 {
-			time.AfterFunc(wait, func() { r.Reply(resp) })
-			return
-		}
+		delay = r.Rule.ErrorDelay(r, resp)
 	}
-	r.Reply(resp)
+	switch {
+	case delay <= 0:
+		r.Reply(resp)
+	case r.Language == protocol.Go: // it times out even if a stopping member closes the connection
+		r.observe(resp, delay)
+		r.ReplyTooLate(delay, resp)
+	default:
+		time.AfterFunc(delay, func() { r.Reply(resp) })
+	}
 }
 
 // DelayForGoClient is for what rocketmq-client-go 2.1.2 asks without a look at the code of the answer, and waits 3 s for: findConsumerList would find an empty
