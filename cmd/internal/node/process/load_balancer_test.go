@@ -23,3 +23,16 @@ func TestAStopWaitsOnlyUntilTheLoadBalancerKnows(t *testing.T) {
 		}
 	})
 }
+
+func TestAStopWaitsForTheConsumersThatThePreviousOneRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var n balancerNotices
+		began := time.Now()
+		stopped := make(chan time.Duration)
+		n.afterTold("a", func() { stopped <- time.Since(began) })
+		n.told("a")
+		if took := <-stopped; took != pullBackOff {
+			t.Errorf("stopped after %v", took)
+		}
+	})
+}
