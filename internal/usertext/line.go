@@ -6,8 +6,8 @@ import (
 	"io"
 )
 
-// FirstLine returns the first line of a text as UTF-8, with its line end, or its first limit bytes. It does not wait for
-// the end of the input. The input cannot be binary, so [UTF16Order] applies as it does to a file with settings.
+// FirstLine returns the first line of a text as UTF-8, with its line end, or its first limit bytes. It does not wait
+// for more input. The input cannot be binary, so [UTF16Order] applies as it does to a file with settings.
 func FirstLine(in io.Reader, limit int64) (string, error) {
 	r := bufio.NewReader(&stickyReader{in: in})
 	head, _ := r.Peek(1) // the read below repeats an error

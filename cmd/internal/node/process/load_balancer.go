@@ -9,7 +9,7 @@ import (
 // It is two intervals of raftmq generate haproxy.
 const otherChecksTime = time.Second
 
-// pullBackOff is the longest time that a stock consumer waits after a stopping member has refused its pull. In a rolling
+// pullBackOff is the longest that a stock consumer waits after a stopping member has refused its pull. In a rolling
 // restart it then pulls from the next member to stop, which must not be closing the connection at that moment: the Go
 // and C++ clients would wait 30 s for an answer.
 const pullBackOff = 3 * time.Second
