@@ -80,12 +80,13 @@ groups='billing ledger reports workers caches grpc-push grpc-simple'
 start_producer() {
   echo "$1" >"$work/phase"
   NAMESRV_ADDR=$2 as_store jvm "shop-$1" "${@:3}" Clients produce "$work" "$1"
-  await has 200 "$work/sent-$1"
+  await has 100 "$work/sent-$1"
 }
 
 # start_consumers PHASE NAMESERVERS OPTION… starts all consumer groups, and waits until they work.
 start_consumers() {
   NAMESRV_ADDR=$2 as_store jvm consumers "${@:3}" Clients consume "$work" "$1"
+  [ "$2" != $old ] || await proxy_runs
   LIB=$GRPC_LIB as_store jvm grpc GrpcConsumers "${2//9876/8081}" "$work" "$1"
   for group in $groups; do await consumes "$group" "$1"; done
 }
@@ -96,7 +97,14 @@ consumes() {
 stop_consumers() { stopped_at=$SECONDS && stop grpc && stop consumers; }
 
 start_proxy() { jvm proxy org.apache.rocketmq.proxy.ProxyStartup -pm cluster -pc "$work/proxy.json"; }
+# proxy_runs starts the proxy again if it has ended, as it does when a busy machine answers its first request late.
+proxy_runs() {
+  kill -0 "${pid[proxy]}" || start_proxy
+  : </dev/tcp/10.0.0.1/8081
+}
+
 start_copy() {
+  rm -f "$work/copy"
   bash -c "exec $(fill "$(block 'Start the copy' 1)")" >"$work/copy" 2>&1 &
   pid[copy]=$!
   await says 'left [0-9][0-9]\?,' cat "$work/copy"
@@ -150,16 +158,21 @@ jvm namesrv org.apache.rocketmq.namesrv.NamesrvStartup
 await says 'boot success' cat "$work/namesrv/out"
 echo old-password >old.password
 inner='{"accessKey":"rocketmq","secretKey":"old-password"}'
-cat >"$work/logins" <<END
+cat >"$work/settings" <<END
 authenticationEnabled=true
 authenticationMetadataProvider=org.apache.rocketmq.auth.authentication.provider.LocalAuthenticationMetadataProvider
 authorizationEnabled=true
 authorizationMetadataProvider=org.apache.rocketmq.auth.authorization.provider.LocalAuthorizationMetadataProvider
 initAuthenticationUser={"username":"rocketmq","password":"old-password"}
 innerClientAuthenticationCredentials=$inner
+mappedFileSizeCommitLog=67108864
+transactionCheckInterval=5000
+# Otherwise, the idle thread that batches the ends of transactions takes a whole core in 5.5.0.
+transactionOpBatchInterval=3600000
+transactionOpMsgMaxSize=1
 END
 for broker in broker-a broker-a-s; do
-  { sed "s|=/data|=$work/$broker|" $broker.conf "$work/logins" && printf '%s\n' mappedFileSizeCommitLog=67108864 transactionCheckInterval=5000; } >"$work/$broker.conf"
+  sed "s|=/data|=$work/$broker|" $broker.conf "$work/settings" >"$work/$broker.conf"
   jvm $broker org.apache.rocketmq.broker.BrokerStartup -c "$work/$broker.conf"
   await says 'boot success' cat "$work/$broker/out"
 done
