@@ -143,6 +143,25 @@ func TestAnEmptyCacheOnlyStopsTheRenewals(t *testing.T) {
 	}
 }
 
+func TestALostAnswerKeepsItsFirstLeaseWhenABalancerDelaysTheSign(t *testing.T) {
+	for _, delay := range []time.Duration{time.Second, 10 * time.Second, 35 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			c := &pushClient{script: newScript(t), language: "GO", connection: newConnection(), batch: 1024}
+			for _, offsets := range [][]int64{nil, nil, {10}} {
+				c.receive("first", 0, 0, offsets...)
+				c.reconnect()
+			}
+
+			c.alive(t.Context(), delay)
+			c.receive("next", 0, 0)
+			c.alive(t.Context(), time.Minute)
+			if changes := c.changed(); len(changes) > 0 {
+				t.Errorf("with a sign after %v, the lease was changed: %v", delay, changes)
+			}
+		})
+	}
+}
+
 func TestAnAttemptThatIsRepeatedThroughAnotherMemberGetsItsMessages(t *testing.T) {
 	for _, ordered := range []bool{false, true} {
 		bubble(t, 3, func(t *testing.T, c *cluster) {

@@ -81,13 +81,21 @@ func (k *leaseKeeper) renew() {
 
 func (of *renewal) wantsRenewal() bool { return of.answer.fixedLease == 0 }
 
+// awaitsSign reports whether the first renewal of an answer is put off, because it would triple the wait for a lost
+// message. Only the next receive at this proxy shows whether some clients have the answer, and a relay may take many
+// receives elsewhere first.
+func (a *pushAnswer) awaitsSign(now time.Time) bool {
+	hasNoSign := !a.followed && !a.isConfirmed && a.isRelayed() && a.consumer.hidesLostAnswers()
+	return hasNoSign && now.Sub(a.written) < FirstLease-renewEvery
+}
+
 func (k *leaseKeeper) renewDue() {
 	now := time.Now()
 	k.renewals.release(k.renewals.which(func(of *renewal) bool {
 		return now.Sub(of.answer.written) > cmp.Or(of.answer.fixedLease, RenewMax) || (!of.renewable() && now.Sub(of.renewed) > RenewedLease)
 	})...)
 	due := k.renewals.which(func(of *renewal) bool {
-		return of.wantsRenewal() && of.renewable() && now.Sub(of.renewed) >= renewEvery
+		return of.wantsRenewal() && of.renewable() && now.Sub(of.renewed) >= renewEvery && !of.answer.awaitsSign(now)
 	})
 	ctx, cancel := context.WithTimeout(context.Background(), RenewScan)
 	defer cancel()
