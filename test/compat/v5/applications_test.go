@@ -90,15 +90,19 @@ func runRows(t *testing.T, binary, beforeUpgrade string) []*verdict {
 			isWorking := sync.OnceFunc(working.Done)
 			defer hasStarted() // also if the row fails or is not selected
 			defer isWorking()
+			meet := func(arrive func(), all *sync.WaitGroup) {
+				arrive()
+				if a.site != calm { // the others have events of their own, and spread the load by not waiting
+					all.Wait()
+				}
+			}
 			t.Run(r.String(), func(t *testing.T) {
 				a.start(t, starting)
-				hasStarted()
-				started.Wait()
+				meet(hasStarted, &started)
 
 				a.send(t, r.wave(0))
 				<-time.After(leadTime)
-				isWorking()
-				working.Wait()
+				meet(isWorking, &working)
 
 				a.undergoEvent(t, disturbed.Wait)
 				a.send(t, r.wave(2))
