@@ -20,6 +20,7 @@ func CompareRounds(a, b []*Report, conditions []Condition) (out []Difference, un
 		if len(run.sides[0]) == 0 || len(run.sides[1]) == 0 {
 			unmatched = append(unmatched, run.name)
 		}
+
 		for _, m := range metrics {
 			r := &Rounds{A: m.spread(run.sides[0]), B: m.spread(run.sides[1])}
 			d := Difference{Run: run.name, Metric: m.name, A: r.A.Median, B: r.B.Median, Rounds: r}

@@ -22,6 +22,7 @@ func Merge(reports []*Report) (*Report, error) {
 			return nil, fmt.Errorf("report %d %w", i+1, err)
 		}
 	}
+
 	first := &reports[0].Runs[0]
 	sum := Run{Started: first.Started, Settings: first.Settings, Failures: map[string]int64{}}
 	sum.Settings.Rate, sum.Settings.Messages, sum.Settings.Concurrency = 0, 0, 0
@@ -29,6 +30,7 @@ func Merge(reports []*Report) (*Report, error) {
 		sum.add(&r.Runs[0], fmt.Sprintf("generator %d (%s)", i+1, r.Environment.Host))
 	}
 	sum.Name = sum.Settings.Name()
+
 	for i := range first.Streams {
 		stream, err := mergeStreams(reports, i)
 		if err != nil {
@@ -36,6 +38,7 @@ func Merge(reports []*Report) (*Report, error) {
 		}
 		sum.Streams = append(sum.Streams, stream)
 	}
+
 	return &Report{
 		Label:       reports[0].Label,
 		Started:     reports[0].Started,

@@ -88,6 +88,7 @@ func (r *running) mixed(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	w := &mixedWork{
 		r:         r,
 		id:        rand.Uint64(),
@@ -104,12 +105,14 @@ func (r *running) mixed(ctx context.Context) error {
 	for _, c := range r.links.clients {
 		w.producers = append(w.producers, c.NewProducer(client.ProducerOptions{Retries: -1, NoAutoCreate: true}))
 	}
+
 	if err := w.setUp(ctx); err != nil {
 		return err
 	}
 	if err := w.startConsumers(ctx); err != nil {
 		return err
 	}
+
 	acks := NewRecorder("acked", s, s.Connections)
 	w.mu.Lock() // the consumers read the clock
 	err = r.begin(ctx, acks, w.delivered, w.delayed)
@@ -117,6 +120,7 @@ func (r *running) mixed(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	r.generate(ctx, w, acks)
 	r.run.Checks = w.awaitDeliveries(ctx)
 	r.run.Notes = append(r.run.Notes, fmt.Sprintf("only the messages of the %d topics with a consumer can be found", s.Consumers))

@@ -32,6 +32,7 @@ func (w *mixedWork) setUp(ctx context.Context) error {
 		return err
 	}
 	defer c.Close()
+
 	leaders, err := c.Admin().Leaders(ctx, w.r.target.Cluster)
 	if err != nil {
 		return routeError(err)
@@ -44,6 +45,7 @@ func (w *mixedWork) setUp(ctx context.Context) error {
 			return fmt.Errorf("creating consumer groups at %s: %w", addr, err)
 		}
 	}
+
 	w.queues = make([][]client.Queue, s.Topics)
 	err = forEach(ctx, s.Topics, func(ctx context.Context, i int) (err error) {
 		w.queues[i], err = w.awaitRoute(ctx, w.topic(i), len(leaders)*s.Queues)
@@ -52,6 +54,7 @@ func (w *mixedWork) setUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	return forEach(ctx, s.ConsumerGroups, func(ctx context.Context, i int) error {
 		queues, err := c.Admin().TopicStats(ctx, w.topic(i%s.Topics))
 		for n := 0; err == nil && n < len(queues); n++ {
@@ -167,6 +170,7 @@ func (w *mixedWork) startConsumers(ctx context.Context) error {
 			}
 		})
 	}()
+
 	for i := range consumers {
 		c, err := w.r.target.connect(w.r.settings.Timeout.Duration)
 		if err != nil {
@@ -184,6 +188,7 @@ func (w *mixedWork) startConsumers(ctx context.Context) error {
 			return err
 		}
 	}
+
 	began, gap := time.Now(), min(startSpread/time.Duration(len(consumers)), startGapMax)
 	return forEach(ctx, len(consumers), func(ctx context.Context, i int) error {
 		pause(ctx, time.Until(began.Add(time.Duration(i)*gap)))

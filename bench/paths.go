@@ -37,6 +37,7 @@ func (s *streams) fetchMasters(ctx context.Context, fresh bool) (masters, error)
 		}
 		return found, nil
 	}
+
 	ask := c.Route
 	if fresh {
 		ask = c.RefreshRoute
@@ -45,6 +46,7 @@ func (s *streams) fetchMasters(ctx context.Context, fresh bool) (masters, error)
 	if err != nil {
 		return nil, routeError(err)
 	}
+
 	for _, name := range s.brokers {
 		if addr, ok := route.Leader(name); ok {
 			found[name] = addr

@@ -59,6 +59,7 @@ func (t *Target) enter(ctx context.Context, s *Settings, n int) (*simple, error)
 	if err != nil {
 		return nil, err
 	}
+
 	c := &simple{
 		settings: s,
 		target:   t,
@@ -75,6 +76,7 @@ func (t *Target) enter(ctx context.Context, s *Settings, n int) (*simple, error)
 		return nil, err
 	}
 	c.api = pb.NewMessagingServiceClient(c.conn)
+
 	if err = c.introduce(ctx); err == nil {
 		err = c.findQueues(ctx, endpoints)
 	}
@@ -146,10 +148,12 @@ func (c *simple) introduce(ctx context.Context) error {
 	life, c.leave = context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, c.leave)
 	defer stop()
+
 	stream, err := c.api.Telemetry(c.asking(life))
 	if err != nil {
 		return cmp.Or(context.Cause(ctx), err)
 	}
+
 	kind := pb.ClientType_SIMPLE_CONSUMER
 	everything := &pb.SubscriptionEntry{
 		Topic:      c.topic,
@@ -165,12 +169,14 @@ func (c *simple) introduce(ctx context.Context) error {
 			LongPollingTimeout: durationpb.New(simplePoll),
 		}},
 	}
+
 	if err := stream.Send(&pb.TelemetryCommand{Command: &pb.TelemetryCommand_Settings{Settings: settings}}); err != nil {
 		return err
 	}
 	if _, err := stream.Recv(); err != nil {
 		return cmp.Or(context.Cause(ctx), err)
 	}
+
 	go func() { // what the server wants later is not answered
 		for err == nil {
 			_, err = stream.Recv()

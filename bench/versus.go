@@ -347,6 +347,7 @@ func (v *Versus) fillBacklog(ctx context.Context, side *Side) (string, error) {
 func (v *Versus) drain(ctx context.Context, side *Side) (string, error) {
 	both, stop := context.WithCancel(ctx)
 	defer stop()
+
 	_, topic := side.Topics()
 	read := Settings{
 		Kind:     Consume,
@@ -356,6 +357,7 @@ func (v *Versus) drain(ctx context.Context, side *Side) (string, error) {
 		Messages: v.Settings.Backlog,
 		Timeout:  v.Settings.Timeout,
 	}
+
 	var d Drain
 	var liveErr, readErr error
 	var reading sync.WaitGroup
@@ -365,6 +367,7 @@ func (v *Versus) drain(ctx context.Context, side *Side) (string, error) {
 			d.Backlog, readErr = side.do(both, Job{Settings: read})
 		})
 	})
+
 	d.Live, liveErr = side.do(both, Job{
 		Settings: v.load(side, v.LiveRate, drainTrialsMax),
 		OnPoint:  func(Point) { startReading() },
@@ -374,6 +377,7 @@ func (v *Versus) drain(ctx context.Context, side *Side) (string, error) {
 	if err := cmp.Or(liveErr, readErr, ctx.Err()); err != nil {
 		return "", err
 	}
+
 	d.Live.Interrupted, d.Backlog.Interrupted = false, false // not by the user
 	side.Drains = append(side.Drains, d)
 	return fmt.Sprintf("%s msg/s, live p99 %s", rateText(d.Backlog.Main().Rate), micros(d.Live.delivered().Latency.P99)), nil

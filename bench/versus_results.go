@@ -154,11 +154,13 @@ func (s *Side) warnings(backlog int64) (all []string) {
 			all = append(all, search.Note)
 		}
 	}
+
 	read := SpreadOf(valuesOf(s.Drains, func(d Drain) float64 { return float64(d.Backlog.Main().Messages) }))
 	if read.Rounds > 0 && read.Min < drainedShareMin*float64(backlog) {
 		all = append(all, fmt.Sprintf("a drain read only %s of the %s messages; the others were refused, removed by retention, or not read in time",
 			count(int64(read.Min)), count(backlog)))
 	}
+
 	var failed int64
 	for _, d := range s.Drains {
 		failed += d.Live.Main().Errors + d.Backlog.Main().Errors

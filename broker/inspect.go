@@ -253,6 +253,7 @@ func (i *Inspector) Consumer(name string) *Consumer {
 	if g == nil {
 		return nil
 	}
+
 	c := &Consumer{
 		ConsumerGroup:  i.groups.summary(g),
 		RetryMax:       g.RetryMaxTimes,
@@ -267,6 +268,7 @@ func (i *Inspector) Consumer(name string) *Consumer {
 	c.Instances.Lags = broadcast.Lags(i.state, i.backlog, i.clients.Consumers, name)
 	c.Recorded, c.Start = i.backlog.Subscriptions(name), g.Attributes[topicattr.AttributeStart]
 	c.Settings = topicattr.OfGroups.Texts(g.Attributes)
+
 	messages, done := waitingReader(context.Background(), i.state, summaryWait)
 	defer done()
 	for n := range c.Queues {

@@ -156,6 +156,7 @@ func (i *Inspector) Search(topic string, queue int32, until time.Time, limit int
 	}
 	messages, done := waitingReader(context.Background(), i.state, rpc.ArchiveWaitMax)
 	defer done()
+
 	var units []consumequeue.Unit
 	for q := range t.Queues() {
 		if queue >= 0 && q != queue {
@@ -165,6 +166,7 @@ func (i *Inspector) Search(topic string, queue int32, until time.Time, limit int
 			return err
 		}
 	}
+
 	slices.SortFunc(units, func(a, b consumequeue.Unit) int { return cmp.Compare(b.Position, a.Position) })
 	for _, u := range units[:min(limit, len(units))] {
 		m, err := msginfo.Read(messages, u.Position)
@@ -255,8 +257,10 @@ func (i *Inspector) Fates(m *message.Message) []Fate {
 	if t == nil {
 		return all
 	}
+
 	messages, done := waitingReader(context.Background(), i.state, rpc.ArchiveWaitMax)
 	defer done()
+
 	groups, _ := i.state.Groups()
 	for _, g := range groups {
 		sub, isLite := i.backlog.Subscription(g.Name, m.Topic), topics.LiteParent(g) == t.Name
@@ -277,6 +281,7 @@ func (i *Inspector) Fates(m *message.Message) []Fate {
 		}
 		all = append(all, f)
 	}
+
 	slices.SortFunc(all, func(a, b Fate) int { return cmp.Compare(a.Group, b.Group) })
 	return all
 }
@@ -362,11 +367,13 @@ func (i deliveryTracer) setRetryStatus(f *Fate, m *message.Message) bool {
 	if id == "" {
 		return false
 	}
+
 	retry := message.RetryTopic(f.Group)
 	dead, delayed, retried := i.newestCopy(message.DLQTopic(f.Group), id, "", m), i.newestCopy(message.ScheduleTopic, id, retry, m), i.newestCopy(retry, id, "", m)
 	if dead != nil {
 		f.Deliveries = int(dead.ReconsumeTimes)
 	}
+
 	switch newest := max(physicalOffsetOf(dead), physicalOffsetOf(delayed), physicalOffsetOf(retried)); newest {
 	case physicalOffsetOf(nil):
 		return false

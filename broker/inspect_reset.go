@@ -41,10 +41,12 @@ func (i *Inspector) Moves(group, topic string, to Place) (all []Move, err error)
 			queues = append(queues, i.groups.queue(group, t, queue))
 		}
 	}
+
 	scope := admin.Scope{Topic: topic, QueueID: admin.AllQueues}
 	target := admin.Target{ByOffset: to.Offset >= 0, Offset: offset.Queue(to.Offset), Time: to.Time}
 	messages, done := waitingReader(context.Background(), i.state, rpc.ArchiveWaitMax)
 	defer done()
+
 	all = []Move{}
 	for n := range queues { // one plan for each queue, because a plan to an offset cannot span topics
 		q := &queues[n]

@@ -67,6 +67,7 @@ func (i *Inspector) Topic(name string) *Topic {
 	if t == nil {
 		return nil
 	}
+
 	result := &Topic{
 		Name:        t.Name,
 		ReadQueues:  t.ReadQueues,
@@ -79,6 +80,7 @@ func (i *Inspector) Topic(name string) *Topic {
 		Readers:     []TopicReader{},
 		Settings:    topicattr.OfTopics.Texts(t.Attributes),
 	}
+
 	messages, done := waitingReader(context.Background(), i.state, summaryWait)
 	defer done()
 	mapping := t.Described().Mapping
@@ -92,6 +94,7 @@ func (i *Inspector) Topic(name string) *Topic {
 	}
 	result.Bytes, result.Oldest = measureTopic(i.state, messages, t)
 	result.RetentionSeconds, result.RetentionBytes = int64(i.settings.TopicRetention(t).Seconds()), i.settings.Config().RetentionBytes
+
 	groups, _ := i.state.Groups()
 	for _, g := range groups {
 		if i.groups.consumes(g.Name, t) {
@@ -159,6 +162,7 @@ func measureTopic(s *state.State, messages state.MessageReader, t *state.Topic) 
 		if len(units) == 0 {
 			continue
 		}
+
 		var sampled int64
 		for _, u := range units {
 			sampled += int64(u.Size)
@@ -168,6 +172,7 @@ func measureTopic(s *state.State, messages state.MessageReader, t *state.Topic) 
 			first = units[0]
 		}
 	}
+
 	if first.Size > 0 {
 		if at, err := messages.StoreTime(first); err == nil {
 			oldest = time.UnixMilli(at)

@@ -158,6 +158,7 @@ func (s *copySearch) describe(m *message.Message) msgtrace.Copy {
 			Sender: m.BornHost.String(),
 		},
 	}
+
 	if msginfo.IsGroupTopic(topic) {
 		_, c.Group, _ = strings.Cut(topic[1:], "%")
 		c.Attempts = m.ReconsumeTimes
@@ -165,6 +166,7 @@ func (s *copySearch) describe(m *message.Message) msgtrace.Copy {
 		c.Origin.ID = cmp.Or(c.Origin.ID, p[message.PropertyOriginMessageID])
 	}
 	c.Origin.ID = cmp.Or(c.Origin.ID, c.OffsetID)
+
 	switch m.Topic {
 	case message.ScheduleTopic:
 		c.Due = displayTime(m.StoreTimestamp + s.delayLevels.Delay(m.QueueID+1))
@@ -172,6 +174,7 @@ func (s *copySearch) describe(m *message.Message) msgtrace.Copy {
 		due, _ := strconv.ParseInt(p[message.PropertyTimerOutMillis], 10, 64) // the broker wrote it
 		c.Due = displayTime(due)
 	}
+
 	switch {
 	case m.Topic == message.HalfTopic:
 		c.Kind, c.Producer = msgtrace.Prepared, p[message.PropertyProducerGroup]

@@ -45,6 +45,7 @@ func (a *Admin) BrokerGroups(ctx context.Context, cluster string) ([]BrokerGroup
 	if err != nil {
 		return nil, fmt.Errorf("cluster: %w", err)
 	}
+
 	listed := func(field, separator string, state BrokerGroupState) (groups []BrokerGroup) {
 		text, _ := resp.Ext.Get(field)
 		for entry := range strings.SplitSeq(text, separator) {
@@ -61,6 +62,7 @@ func (a *Admin) BrokerGroups(ctx context.Context, cluster string) ([]BrokerGroup
 	}
 	all = append(all, listed(protocol.CreatingGroupsField, ";", BrokerGroupCreating)...)
 	retired := listed(topicattr.RetiredField, ",", BrokerGroupAbsent)
+
 	for of, expected := range a.client.opts.ExpectedGroups {
 		for _, name := range expected {
 			isRegistered := slices.ContainsFunc(registered, func(b ClusterBroker) bool { return b.Name == name })
@@ -69,6 +71,7 @@ func (a *Admin) BrokerGroups(ctx context.Context, cluster string) ([]BrokerGroup
 			}
 		}
 	}
+
 	all = slices.DeleteFunc(all, func(g BrokerGroup) bool { return !a.means(cluster, g.Cluster, g.Name) })
 	slices.SortStableFunc(all, func(x, y BrokerGroup) int { return cmp.Compare(x.Name, y.Name) })
 	return slices.CompactFunc(all, func(x, y BrokerGroup) bool { return x.Name == y.Name }), nil

@@ -66,6 +66,7 @@ func (a *Admin) ChangeTopic(ctx context.Context, addrs []string, c TopicChange) 
 		return nil, err
 	}
 	warnOfExpiry(ctx, a.client, all, c.Attributes)
+
 	var done []TopicChanged
 	var failures []error
 	for _, t := range all {
@@ -89,6 +90,7 @@ func (a *Admin) ChangeTopic(ctx context.Context, addrs []string, c TopicChange) 
 		t.Addr = a.client.LeaderNow(t.Addr)
 		done = append(done, t)
 	}
+
 	a.client.ForgetRoute(c.Name)
 	return done, JoinFailures(len(all), failures)
 }
@@ -117,6 +119,7 @@ func (a *Admin) PlanTopic(ctx context.Context, addrs []string, c TopicChange) ([
 		WriteQueueNums: queues,
 		Perm:           protocol.PermRead | protocol.PermWrite,
 	}
+
 	var unmetRetention string
 	all := make([]TopicChanged, len(addrs))
 	for i, addr := range slices.Backward(addrs) { // the first one is the example
@@ -130,6 +133,7 @@ func (a *Admin) PlanTopic(ctx context.Context, addrs []string, c TopicChange) ([
 			unmetRetention, _ = ext.Get(protocol.UnmetRetentionField)
 		}
 	}
+
 	for i := range all {
 		if all[i].Was != nil {
 			all[i].Is = c.apply(*all[i].Was)
@@ -265,6 +269,7 @@ func (a *Admin) hides(ctx context.Context, t *TopicChanged, allowed bool) error 
 	case from >= to:
 		return nil
 	}
+
 	report, err := lossAt(ctx, a.client, t.Addr, loss.Query{Scope: loss.All, Topic: t.Is.TopicName, FromQueue: from})
 	held, lag := report.Messages(), whoHasNotRead(report)
 	if held > 0 || report.Incomplete {
@@ -273,6 +278,7 @@ func (a *Admin) hides(ctx context.Context, t *TopicChanged, allowed bool) error 
 	if allowed {
 		return nil
 	}
+
 	if IsCode(err, protocol.RequestCodeNotSupported) { // RocketMQ, or raftmq before 0.8
 		if held, err = a.held(ctx, t.Addr, t.Is.TopicName, from); err == nil && held > 0 {
 			lag, err = a.unread(ctx, t.Addr, t.Is.TopicName, from)
@@ -313,6 +319,7 @@ func (a *Admin) unread(ctx context.Context, addr, topic string, from int32) (str
 	if len(groups.GroupList) == 0 {
 		return "which no consumer group has read", nil
 	}
+
 	var behind []string
 	for _, group := range groups.GroupList {
 		resp, err := a.client.Invoke(ctx, addr, protocol.CodeGetConsumeStats, &protocol.ConsumeStatsHeader{ConsumerGroup: group, Topic: topic}, nil)

@@ -58,6 +58,7 @@ func followLeader(ctx context.Context, c *Client, addr string,
 	if leader == "" {
 		return ask(ctx, addr)
 	}
+
 	left := c.opts.Insist
 	if end, ok := ctx.Deadline(); ok {
 		left = min(left, time.Until(end))
@@ -67,6 +68,7 @@ func followLeader(ctx context.Context, c *Client, addr string,
 	}
 	ctx, cancel := context.WithTimeout(ctx, left)
 	defer cancel()
+
 	var past attempts
 	err = insist(ctx, func() error {
 		attempt, cancel := context.WithTimeout(ctx, min(c.opts.Timeout, left/2))

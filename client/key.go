@@ -37,6 +37,7 @@ func (r *Route) QueueOf(k Key) (q Queue, ok bool) {
 	if key == "" {
 		return q, false
 	}
+
 	layout, _ := topicattr.ParseLayout(r.FixedLayout) // the NameServer has validated it
 	if layout == nil {
 		layout = topicattr.Layout{}
@@ -49,6 +50,7 @@ func (r *Route) QueueOf(k Key) (q Queue, ok bool) {
 	if len(layout) == 0 {
 		return q, false
 	}
+
 	q.Topic = r.Topic
 	q.Broker, q.ID = selector.Queue(layout, message.HashCode(key))
 	if compacted && key == k.Keys {

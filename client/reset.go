@@ -118,6 +118,7 @@ func (a *Admin) resetByCommit(ctx context.Context, broker string, h *protocol.Re
 			queues = b.ReadQueues
 		}
 	}
+
 	moved := map[Queue]offset.Queue{}
 	for id := range queues {
 		q := Queue{h.Topic, broker, id}

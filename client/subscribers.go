@@ -21,6 +21,7 @@ func subscribers(ctx context.Context, c *Client, topic string, plan []TopicChang
 	if len(sources) == len(plan) {
 		return nil, nil
 	}
+
 	// The plan may cover only some broker groups. A caller that names brokers by address need not have a NameServer.
 	if resp, err := c.InvokeNameServer(ctx, protocol.CodeGetRouteInfoByTopic, routeRequest(topic), nil); err == nil {
 		route, err := decodeRoute(topic, resp.Body)
@@ -34,6 +35,7 @@ func subscribers(ctx context.Context, c *Client, topic string, plan []TopicChang
 			}
 		}
 	}
+
 	var all []string
 	for _, addr := range sources {
 		var part protocol.GroupList
@@ -49,6 +51,7 @@ func subscribers(ctx context.Context, c *Client, topic string, plan []TopicChang
 	if len(all) == 0 {
 		return nil, nil
 	}
+
 	slices.Sort(all)
 	return protocol.GroupList{GroupList: slices.Compact(all)}.Encode(), nil
 }

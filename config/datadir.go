@@ -32,6 +32,7 @@ func (l *loader) keepUnexpandedData(c *Config, literal string) {
 			found = append(found, dir)
 		}
 	}
+
 	switch {
 	case found == nil && startsAtHome(literal):
 		l.warn("data_dir", fmt.Sprintf("data_dir %q is %s for this user; a node that another user starts would not find its data", literal, c.DataDir),

@@ -99,6 +99,7 @@ func (d documentDecoder) block(t *tree, v reflect.Value) {
 			keys, fields[key] = append(keys, key), f
 		}
 	}
+
 	if t.label != nil {
 		if m := t.find(keys[0]); m != nil {
 			d.refuse(m.at, "the label of the block is its "+m.name, "remove this line")

@@ -64,6 +64,7 @@ func (v *validator) floating() {
 	if c.Tier.Rehearsal {
 		v.problem("floating.enabled", "a rehearsal could take the floating addresses of the real cluster", "turn floating.enabled off, and advertise fixed addresses")
 	}
+
 	users := map[string]string{} // by host
 	use := func(address, user string) {
 		host, _, _ := SplitAddress(address)
@@ -80,6 +81,7 @@ func (v *validator) floating() {
 		v.floatingListen("broker."+c.Brokers[i].Name+".listen", JoinAddress(c.Brokers[i].Listen, 1))
 	}
 	v.floatingListen("grpc.listen", c.GRPC.Listen)
+
 	machines := map[string]string{}
 	for _, node := range c.Nodes() {
 		own, raft := c.hostsOf(node)

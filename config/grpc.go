@@ -23,11 +23,13 @@ func (c *Config) GRPCAddress(node string) string {
 			return g.Bind(p.GRPC)
 		}
 	}
+
 	host, port, err := SplitAddress(c.GRPC.Listen)
 	groups := c.Groups(node)
 	if err != nil || len(groups) == 0 {
 		return "" // nowhere
 	}
+
 	if host == "" {
 		host, _, _ = SplitAddress(groups[0].ClientListen(groups[0].Peer(node)))
 	}

@@ -30,12 +30,14 @@ func checkNesting(name string, src []byte) *Problem {
 		} else if len(open) > 0 && open[len(open)-1] == t.Type {
 			open = open[:len(open)-1]
 		}
+
 		isSign := t.Type == hclsyntax.TokenMinus && beginsValue[previous] && tokens[i+1].Type == hclsyntax.TokenNumberLit // the last is TokenEOF
 		isIndex := t.Type == hclsyntax.TokenOBrack && !beginsValue[previous]
 		if (isOperator[t.Type] && !isSign) || isIndex {
 			operators++
 		}
 		previous = t.Type
+
 		var message string
 		switch {
 		case len(open) > depthMax:

@@ -35,6 +35,7 @@ func (l *loader) cachedLayout(c *Config) (newest *layout.Layout, owner string) {
 			nodes = append(nodes, e.Name())
 		}
 	}
+
 	for _, node := range nodes {
 		name := filepath.Join(c.NodeDir(node), layout.FileName)
 		if _, err := os.Stat(name); err != nil {
@@ -45,6 +46,7 @@ func (l *loader) cachedLayout(c *Config) (newest *layout.Layout, owner string) {
 		if err == nil {
 			cached, err = layout.Decode(text)
 		}
+
 		switch {
 		case errors.Is(err, fs.ErrPermission):
 		case err != nil:
@@ -58,6 +60,7 @@ func (l *loader) cachedLayout(c *Config) (newest *layout.Layout, owner string) {
 			newest, owner = cached, node
 		}
 	}
+
 	if listed := c.Nodes(); newest != nil && c.Node == "" && len(listed) == 1 {
 		c.Node = listed[0] // it has needed no --node so far
 	}

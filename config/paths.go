@@ -34,6 +34,7 @@ func (l *loader) resolvePaths(c *Config) {
 	l.resolveFile(c, "tls.cert_file", &c.TLS.CertFile)
 	l.resolveFile(c, "tls.key_file", &c.TLS.KeyFile)
 	l.resolveFile(c, "tls.ca_file", &c.TLS.CAFile)
+
 	if l.fromFile("namesrv.secret_file") {
 		l.resolveFile(c, "namesrv.secret_file", &c.Namesrv.SecretFile)
 	}
@@ -49,6 +50,7 @@ func (l *loader) resolvePaths(c *Config) {
 	if l.fromFile("admin.password_file") {
 		l.resolveFile(c, "admin.password_file", &c.Admin.PasswordFile)
 	}
+
 	t := &c.Tier
 	if trimmed := strings.Trim(t.Prefix, "/"); trimmed != "" { // consoles of object stores show folders with slashes
 		t.Prefix = trimmed

@@ -64,6 +64,7 @@ func (f *field) meantBy(number string) string {
 			return fmt.Sprintf("write %q", show(v))
 		}
 	}
+
 	var near []proposal
 	for _, unit := range units {
 		v, err := f.parse(number+unit, true)
@@ -85,6 +86,7 @@ func (f *field) meantBy(number string) string {
 			near = append(near, proposal{text, distance})
 		}
 	}
+
 	slices.SortStableFunc(near, func(a, b proposal) int { return cmp.Compare(a.distance, b.distance) })
 	switch len(near) {
 	case 0:

@@ -67,6 +67,7 @@ func blankBehind(p Problem, lines []string, yaml, syntax bool) *Problem {
 		if yaml && i == p.Line && strings.HasSuffix(p.Message, "not a block") { // its first key has become text
 			near = true
 		}
+
 		code, _, _ := strings.Cut(line, "#")
 		indent := len(code) - len(strings.TrimLeftFunc(code, unicode.IsSpace))
 		column := 0

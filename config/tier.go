@@ -163,6 +163,7 @@ func (v *validator) tierCredentials(t Tier) {
 		v.problem("tier.credentials", "tier credentials is not the name of a source", "write one of: environment, file, web-identity, instance-role")
 		return
 	}
+
 	ofSources := slices.Concat(slices.Collect(maps.Values(credentialKeys))...)
 	for _, f := range schemaOf(reflect.TypeOf(t)).fields {
 		if !slices.Contains(ofSources, f.name) {
@@ -170,6 +171,7 @@ func (v *validator) tierCredentials(t Tier) {
 		}
 	}
 	v.unusedTierKeys(fmt.Sprintf("with credentials = %q", t.Credentials), "remove it, or name its source in tier credentials", used...)
+
 	if t.Credentials == "file" && t.CredentialsFile == "" {
 		v.problem("tier.credentials_file", "tier credentials is file, but there is no credentials_file", `set it, e.g. to "~/.aws/credentials"`)
 	}
@@ -177,6 +179,7 @@ func (v *validator) tierCredentials(t Tier) {
 	if t.CredentialsEndpoint != "" && (err != nil || !isServerURL(u)) {
 		v.problem("tier.credentials_endpoint", "tier credentials_endpoint is not the URL of a server", `write it as "https://HOST" or "http://HOST:PORT"`)
 	}
+
 	if t.SessionToken != "" && t.SessionTokenFile != "" {
 		v.problem("tier.session_token", "tier has a session_token and a session_token_file", "keep one of them")
 	}

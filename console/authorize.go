@@ -61,6 +61,7 @@ func (a *authorizer) authorize(r *http.Request, c *caller, n permission) *Senten
 	case c.admin:
 		return nil
 	}
+
 	all, locked := a.authorities()
 	if locked && hasBearer(r) && !c.token {
 		return errWrongToken
@@ -69,6 +70,7 @@ func (a *authorizer) authorize(r *http.Request, c *caller, n permission) *Senten
 	if len(groups) == 0 {
 		groups = all
 	}
+
 	enforced := len(groups) > 0 // rules decide in all of them
 	for _, i := range groups {
 		enforced = enforced && i.Checks()
@@ -91,6 +93,7 @@ func (a *authorizer) authorize(r *http.Request, c *caller, n permission) *Senten
 			return refusal
 		}
 	}
+
 	usersUnknown := recovering || (len(all) == 0 && a.local.mayHaveClientData())
 	request := adminaccess.Request{ForAdmins: n.protected, AwaitsUsers: usersUnknown && !n.diagnostic}
 	return a.admit(r, c, request, groups, enforced)

@@ -96,6 +96,7 @@ func (c *Credentials) lookAt(ctx context.Context, start []string, hung *hungPort
 			})
 		}
 		wg.Wait()
+
 		next = nil
 		for _, answer := range answers {
 			for _, address := range found.merge(answer) {
@@ -105,6 +106,7 @@ func (c *Credentials) lookAt(ctx context.Context, start []string, hung *hungPort
 			}
 		}
 	}
+
 	dropRetired(found)
 	slices.SortStableFunc(found.Members, func(x, y NodeMember) int { return strings.Compare(x.Group+"/"+x.Node, y.Group+"/"+y.Node) })
 	return found
@@ -145,6 +147,7 @@ func (c *Nodes) merge(a portAnswer) []string {
 		c.Silent, c.failures[a.address] = append(c.Silent, a.err.Error()), a.err
 		return nil
 	}
+
 	c.Known, c.Awaited = slices.Concat(c.Known, a.process.Groups, a.process.Awaited), append(c.Awaited, a.process.Awaited...)
 	c.Floating = mergeFloating(c.Floating, a.process.Floating)
 	for _, one := range a.process.Certificates {
@@ -152,6 +155,7 @@ func (c *Nodes) merge(a portAnswer) []string {
 			c.Certificates = append(c.Certificates, one)
 		}
 	}
+
 	others := slices.Clone(a.process.Admins)
 	for i, m := range a.process.Members {
 		if key := (memberKey{m.Group, m.Node, m.ID, a.process.PID}); !c.merged[key] { // else it was asked at another address: loopback, and that which others use

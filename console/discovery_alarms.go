@@ -143,6 +143,7 @@ func (c *Nodes) facts(group string) health.Group {
 		}
 		g.Members, g.Expected = append(g.Members, facts), max(g.Expected, len(m.Peers))
 	}
+
 	for _, p := range c.Raft[group].Members {
 		facts := health.Peer{
 			Node:     p.Node,

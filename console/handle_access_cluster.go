@@ -31,6 +31,7 @@ func (h *accessHandler) getUsers(w http.ResponseWriter, r *http.Request) {
 	if h.topology.listener != nil && slices.ContainsFunc(groups, func(group string) bool { return h.local.recovered(group) == nil }) {
 		seen = h.peers.discover(r)
 	}
+
 	var asking sync.WaitGroup
 	for n, group := range groups {
 		all[n].Group, all[n].Users = group, []broker.User{}
@@ -55,6 +56,7 @@ func (h *accessHandler) getUsers(w http.ResponseWriter, r *http.Request) {
 		})
 	}
 	asking.Wait()
+
 	reply(w, http.StatusOK, all)
 }
 

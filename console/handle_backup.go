@@ -64,6 +64,7 @@ func (h *backupHandler) backup(w http.ResponseWriter, r *http.Request) {
 		reply(w, http.StatusBadRequest, failure(errNoEntry))
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(r.Context(), backupStall)
 	defer cancel()
 	b, err := node.Backup(ctx, offset.Index(through), h.version)
@@ -72,12 +73,14 @@ func (h *backupHandler) backup(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer b.Close()
+
 	if st := m.State(); st != nil {
 		if archive := st.Archive(); archive != nil {
 			b.Manifest.Archive = string(archive.Name)
 		}
 	}
 	recordPlace(&b.Manifest, m.Status())
+
 	logger := h.logger.With("brokerName", m.Status().Name, "to", r.RemoteAddr)
 	logger.Info("backup begins", "from", b.Manifest.FirstIndex, "through", b.Manifest.LastIndex)
 	w.Header().Set("Content-Type", "application/x-tar")
@@ -86,6 +89,7 @@ func (h *backupHandler) backup(w http.ResponseWriter, r *http.Request) {
 		logger.Error("backup broke off", "error", err)
 		panic(http.ErrAbortHandler)
 	}
+
 	logger.Info("backup done")
 	if r.URL.Query().Get("confirm") != "later" {
 		recordBackup(m, r, uint64(b.Manifest.LastIndex))

@@ -122,6 +122,7 @@ func putConsumer(r *http.Request, c ConsumerChange) (change, error) {
 	if err == nil && binding.Check(nil) != nil {
 		err = badParameter{"lite_parent", say("bad_binding", "name a parent topic; lite_mode needs one, and is shared, exclusive or wildcard")}
 	}
+
 	fields := map[string]string{}
 	for key, text := range map[string]*string{"start": c.Start, "lite_parent": c.LiteParent, "lite_mode": c.LiteMode} {
 		if text != nil {
@@ -130,6 +131,7 @@ func putConsumer(r *http.Request, c ConsumerChange) (change, error) {
 	}
 	attributes, invalid := parseSettings(topicattr.OfGroups, c.Settings, fields)
 	err = cmp.Or(err, invalid)
+
 	wanted := admin.GroupChange{
 		Defaults:   protocol.DefaultSubscriptionGroupConfig(name),
 		Enabled:    c.Enabled,
@@ -138,6 +140,7 @@ func putConsumer(r *http.Request, c ConsumerChange) (change, error) {
 		Broadcast:  c.Broadcast,
 		Attributes: attributes.Entries(),
 	}
+
 	return func(ctx context.Context, in targets) admin.Results {
 		return in.PutGroup(ctx, wanted, func(leader admin.Leader, g protocol.SubscriptionGroupConfig, _ bool) {
 			awaitApplied(ctx, in.inspector(leader.Name), func(i *broker.Inspector) bool {

@@ -42,6 +42,7 @@ func (h *consumerHandler) resetConsumer() http.HandlerFunc {
 				return nil, err
 			}
 		}
+
 		consumer := i.Consumer(group)
 		switch {
 		case consumer == nil:
@@ -49,6 +50,7 @@ func (h *consumerHandler) resetConsumer() http.HandlerFunc {
 		case to.Topic != "" && i.Topic(to.Topic) == nil:
 			return nil, badParameter{"topic", errNoTopic}
 		}
+
 		moved, err := planReset(i, group, to.Topic, target)
 		if err != nil {
 			return nil, err
@@ -58,6 +60,7 @@ func (h *consumerHandler) resetConsumer() http.HandlerFunc {
 				return nil, err
 			}
 		}
+
 		if parent := consumer.LiteParent; parent != "" && cmp.Or(to.Topic, parent) == parent {
 			return o.resetLiteGroup(r, consumer, target, to.DryRun)
 		}

@@ -126,10 +126,12 @@ func (h *consumerHandler) getDeadLetters() http.HandlerFunc {
 				return nil, false, badParameter{"before", errNoNumber(text)}
 			}
 		}
+
 		q, found, err := h.openDeadLetters(r)
 		if !found {
 			return nil, false, err
 		}
+
 		page := &DeadLetters{Total: int64(q.bounds.Max - q.bounds.Min), Letters: []DeadLetter{}}
 		end := min(q.bounds.Max, offset.Queue(before))
 		for scanned := 0; end > q.bounds.Min && scanned < scannedMax && len(page.Letters) < max(1, min(limit, messagesMax)); scanned, end = scanned+1, end-1 {
@@ -168,6 +170,7 @@ func (h *consumerHandler) exportDeadLetters(w http.ResponseWriter, r *http.Reque
 		reply(w, http.StatusNotFound, failure(errNoConsumer))
 		return
 	}
+
 	w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment",
 		map[string]string{"filename": "dead-letters-" + r.PathValue("consumer") + "." + format}))
 	w.Header().Set("X-Content-Type-Options", "nosniff")
@@ -178,6 +181,7 @@ func (h *consumerHandler) exportDeadLetters(w http.ResponseWriter, r *http.Reque
 		_ = letterformat.ConsoleTable.WriteHeader(w, true) // an error means that the client has gone
 		write = func(l *DeadLetter) error { return letterformat.ConsoleTable.WriteRow(w, &l.Letter) }
 	}
+
 	for at := q.bounds.Min; at < q.bounds.Max; at++ {
 		l, err := q.read(at)
 		if l != nil {
@@ -241,6 +245,7 @@ func (h *consumerHandler) resendDeadLetters(ctx context.Context, o *operator, i 
 	case !inCluster && i.Consumer(group) == nil:
 		return nil, badParameter{"consumer", errNoConsumer}
 	}
+
 	reader := deadletter.Reader{
 		Client:  o.client,
 		Group:   group,
@@ -251,11 +256,13 @@ func (h *consumerHandler) resendDeadLetters(ctx context.Context, o *operator, i 
 	if err := again.Check(ctx); err != nil {
 		return nil, explainOrderly(err)
 	}
+
 	done := &Resent{Letters: []deadletter.Letter{}}
 	if done.Missing, err = o.client.Admin().Unrouted(ctx, ""); err != nil {
 		return nil, err
 	}
 	done.Missing = slices.DeleteFunc(done.Missing, func(name string) bool { _, selected := in[name]; return in != nil && !selected })
+
 	err = again.Run(ctx, func(l *deadletter.Letter) error {
 		if len(done.Letters) < resentShown {
 			done.Letters = append(done.Letters, excerpt(l))
@@ -271,6 +278,7 @@ func (h *consumerHandler) resendDeadLetters(ctx context.Context, o *operator, i 
 	default:
 		o.changed = o.track(err) != nil && o.changed
 	}
+
 	if done.Sent > 0 && !asked.DryRun {
 		h.local.auditMessages(r, i, o, eventtext.Resend, "Group:"+group, fmt.Sprintf("count=%d to=%s", done.Sent, asked.To))
 		if err != nil {

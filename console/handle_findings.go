@@ -207,6 +207,7 @@ func (h *findingsHandler) checkGroup(m inspectable, r *http.Request, limits heal
 		}
 		found = limits.CheckConsumer(found, group, &facts)
 	}
+
 	for _, f := range checkDisks(m.Status(), recorder, limits, now) {
 		consumer := f.Params["consumer"]
 		isSelected := only == "" || only == consumer
@@ -214,6 +215,7 @@ func (h *findingsHandler) checkGroup(m inspectable, r *http.Request, limits heal
 			found = append(found, f)
 		}
 	}
+
 	if only != "" || !c.seesCluster() {
 		return found
 	}
@@ -249,6 +251,7 @@ func checkDisks(status broker.Status, recorder *history.Recorder, limits health.
 		}
 		disks = append(disks, d)
 	}
+
 	leader := nodes[nodeOf(string(status.Raft.Leader))]
 	var backlogs []health.Backlog
 	for _, b := range leader.Backlogs {

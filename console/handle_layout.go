@@ -76,6 +76,7 @@ func (w layoutUpdater) add(ctx context.Context, n *raftlog.Node, asked NewMember
 	if g == nil || !needsLayoutChange(l, g, asked, hasInstance(n, asked.Node)) {
 		return change()
 	}
+
 	c := layout.Command{AddMember: &layout.MemberChange{
 		Group:    g.Name,
 		Node:     asked.Node,
@@ -96,6 +97,7 @@ func (w layoutUpdater) add(ctx context.Context, n *raftlog.Node, asked NewMember
 		}
 		return nil
 	}
+
 	starting, cancel := context.WithTimeout(ctx, memberStartTimeout)
 	defer cancel()
 	_ = wait.Until(starting, func() bool { return hasInstance(n, asked.Node) || n.Status().State != "leader" }) // change says what is missing

@@ -97,6 +97,7 @@ func (t *topology) reachTargets(st broker.Status) []Reach {
 		}
 		all = append(all, r)
 	}
+
 	for _, m := range st.Raft.Members {
 		add(nodeOf(string(m.ID)), m.Address)
 	}

@@ -61,6 +61,7 @@ func viewMessage(m *message.Message, limit int) Message {
 	if year := v.Sent.Year(); year < 0 || year > 9999 { // the producer states this time, and JSON could not encode it
 		v.Sent = time.UnixMilli(0)
 	}
+
 	body := m.Body
 	if len(body) > limit {
 		body, v.Cut = message.Beginning(body, limit), true
@@ -97,6 +98,7 @@ func (h *messageHandler) getMessages() http.HandlerFunc {
 			return nil, false, badParameter{"until", err}
 		}
 		limit = max(1, min(limit, messagesMax))
+
 		tag, text := q.Get("tag"), msgsearch.NewText(q.Get("text"))
 		all := []Message{}
 		show := func(m *message.Message) {
@@ -104,6 +106,7 @@ func (h *messageHandler) getMessages() http.HandlerFunc {
 				all = append(all, viewMatch(m, text))
 			}
 		}
+
 		if key := q.Get("key"); key != "" {
 			err = i.ByKey(topic, key, limit, show)
 		} else if tag != "" || q.Get("text") != "" {
@@ -243,6 +246,7 @@ func (h *messageHandler) sendMessage() http.HandlerFunc {
 		if err != nil {
 			return nil, err
 		}
+
 		var ids message.UniqueIDs
 		pairs := []message.KeyValue{{Name: message.PropertyUniqueKey, Value: ids.Next()}, {Name: message.PropertyWait, Value: "true"}}
 		for _, kv := range []message.KeyValue{
@@ -263,11 +267,13 @@ func (h *messageHandler) sendMessage() http.HandlerFunc {
 			Properties:        message.EncodeProperties(pairs...),
 			MaxReconsumeTimes: -1,
 		}
+
 		resp, err := o.invoke(ctx, protocol.CodeSendMessageV2, header, []byte(m.Body))
 		if o.track(err) != nil {
 			return nil, err
 		}
 		h.local.auditMessages(r, i, o, eventtext.Send, "Topic:"+topic, "id="+pairs[0].Value)
+
 		var stored protocol.SendMessageResponseHeader
 		if err := stored.Decode(resp.Ext); err != nil {
 			return nil, err
@@ -283,6 +289,7 @@ func (h *messageHandler) sendToCluster(ctx context.Context, o *operator, i *brok
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*readTimeout)
 	defer cancel()
+
 	m := &client.Message{
 		Topic:    r.PathValue("topic"),
 		Body:     []byte(asked.Body),
@@ -297,6 +304,7 @@ func (h *messageHandler) sendToCluster(ctx context.Context, o *operator, i *brok
 	if err != nil {
 		return nil, err
 	}
+
 	var stored client.SendResult
 	if p := o.client.NewProducer(client.ProducerOptions{Group: consoleGroup, NoAutoCreate: true, RetryFor: readTimeout, RetryWaitMax: time.Second}); q != nil {
 		stored, err = p.SendTo(ctx, *q, m)
@@ -306,6 +314,7 @@ func (h *messageHandler) sendToCluster(ctx context.Context, o *operator, i *brok
 	if o.track(err) != nil {
 		return nil, err
 	}
+
 	h.local.auditMessages(r, i, o, eventtext.Send, "Topic:"+m.Topic, "id="+m.UniqueID)
 	return &Sent{ID: stored.OffsetID, Queue: stored.Queue.ID, Offset: int64(stored.QueueOffset)}, nil
 }

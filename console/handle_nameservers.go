@@ -52,6 +52,7 @@ func (h *nameServerHandler) getNameServers(w http.ResponseWriter, r *http.Reques
 	case <-r.Context().Done():
 		return
 	}
+
 	seen := NameServers{Servers: h.local.registrations(), Groups: []Routes{}}
 	c, err := client.New(client.Options{Dial: h.dial, Timeout: peerTimeout})
 	if err != nil {
@@ -59,6 +60,7 @@ func (h *nameServerHandler) getNameServers(w http.ResponseWriter, r *http.Reques
 		return
 	}
 	defer c.Close()
+
 	reported := make([]map[string]Route, len(seen.Servers))
 	var asking sync.WaitGroup
 	for i := range seen.Servers {
@@ -72,6 +74,7 @@ func (h *nameServerHandler) getNameServers(w http.ResponseWriter, r *http.Reques
 		})
 	}
 	asking.Wait()
+
 	seen.compare(reported)
 	reply(w, http.StatusOK, seen)
 }
@@ -91,6 +94,7 @@ func routesAt(ctx context.Context, c *client.Client, address, topic string) (map
 		}
 		return all, err
 	}
+
 	resp, err := c.Invoke(ctx, address, protocol.CodeGetRouteInfoByTopic, &protocol.TopicHeader{Topic: topic}, nil, protocol.TopicNotExist)
 	if err != nil || resp.Code == protocol.TopicNotExist {
 		return all, err
@@ -98,6 +102,7 @@ func routesAt(ctx context.Context, c *client.Client, address, topic string) (map
 	var data protocol.TopicRouteData
 	err = data.Decode(resp.Body)
 	data.DropDoors()
+
 	for _, b := range data.BrokerDatas {
 		all[b.BrokerName] = routeOf(b.BrokerAddrs)
 	}

@@ -56,6 +56,7 @@ func (h *nodeHandler) getProcess(w http.ResponseWriter, _ *http.Request) {
 	if h.admins != nil {
 		p.Admins = h.admins()
 	}
+
 	for _, m := range h.local {
 		v := viewMember(m.Status())
 		v.Build = h.version
@@ -79,6 +80,7 @@ func (h *nodeHandler) getProcess(w http.ResponseWriter, _ *http.Request) {
 		v.Machine, v.Zone = h.placeOf(v.Node)
 		p.Members = append(p.Members, v)
 	}
+
 	reply(w, http.StatusOK, p)
 }
 

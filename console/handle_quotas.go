@@ -60,6 +60,7 @@ func putQuota(r *http.Request, rates quotaRates) (change, error) {
 	if err != nil {
 		return nil, badParameter{"subject", err}
 	}
+
 	limits := admin.QuotaLimits{}
 	for _, f := range rates.fields() {
 		if *f.text == "" {
@@ -72,6 +73,7 @@ func putQuota(r *http.Request, rates quotaRates) (change, error) {
 	if err := limits.Check(subject); err != nil {
 		return nil, badParameter{"subject", err}
 	}
+
 	return func(ctx context.Context, in targets) admin.Results {
 		var exists atomic.Bool
 		asked := in.Each(ctx, func(ctx context.Context, leader admin.Leader) error {

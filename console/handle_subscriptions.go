@@ -19,6 +19,7 @@ func (h *consumerHandler) unsubscribe(r *http.Request, _ struct{}) (change, erro
 	if r.URL.Query().Has("groups") {
 		return nil, badParameter{"groups", say("unsubscribe_everywhere", "a subscription can only be deleted in all broker groups")}
 	}
+
 	topic := r.PathValue("topic")
 	_, lookupErr := h.leaders.applyAsTenant(r, func(ctx context.Context, in targets) admin.Results {
 		_, err = in.CheckUnsubscribe(ctx, name, topic)
@@ -30,6 +31,7 @@ func (h *consumerHandler) unsubscribe(r *http.Request, _ struct{}) (change, erro
 	case errors.Is(err, admin.ErrNotSubscribed), errors.Is(err, admin.ErrNotRecorded):
 		return nil, badParameter{"topic", err}
 	}
+
 	return func(ctx context.Context, in targets) admin.Results {
 		return in.Change(ctx, func(ctx context.Context, leader admin.Leader) error {
 			if err != nil { // the check has failed, so nothing is changed

@@ -45,6 +45,7 @@ func trimTopic(ctx context.Context, o *operator, i *broker.Inspector, r *http.Re
 	if i.Topic(topic) == nil {
 		return nil, badParameter{"topic", errNoTopic}
 	}
+
 	answer := &trimmed{Queues: []trimmedQueue{}}
 	var plan admin.Trim
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
@@ -74,6 +75,7 @@ func trimTopic(ctx context.Context, o *operator, i *broker.Inspector, r *http.Re
 	case err != nil:
 		return nil, err
 	}
+
 	planned := plan.Messages()
 	if !asked.DryRun && planned > 0 {
 		result := admin.Leaders{
@@ -85,6 +87,7 @@ func trimTopic(ctx context.Context, o *operator, i *broker.Inspector, r *http.Re
 			return nil, result.Err
 		}
 	}
+
 	answer.Messages, answer.Kept = plan.Messages(), planned-plan.Messages()
 	for _, m := range plan {
 		answer.Queues = append(answer.Queues, trimmedQueue{m.Queue.ID, int64(m.Before), int64(m.Before) + m.Skipped()})

@@ -56,6 +56,7 @@ func (l *leaders) apply(r *http.Request, names []string, do change) (admin.Resul
 		return nil, err
 	}
 	defer c.Close()
+
 	var known map[string][]string
 	if len(names) == 0 || slices.ContainsFunc(names, func(group string) bool { return l.local.recovered(group) == nil }) {
 		if known, err = l.local.lookupLeaders(r.Context(), c); err != nil {
@@ -68,6 +69,7 @@ func (l *leaders) apply(r *http.Request, names []string, do change) (admin.Resul
 			return nil, badParameter{"groups", say("no_group", "there is no broker group {group}", "group", name)}
 		}
 	}
+
 	in := targets{admin.Leaders{Policy: changePolicy}, l.local, len(names) == 0}
 	for _, group := range groups {
 		switch m := l.local.recovered(group); {

@@ -68,6 +68,7 @@ func askNameServers[T any](ctx context.Context, servers []NameServer, ask func(c
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	soon := time.Now().Add(peerTimeout)
+
 	var mu sync.Mutex
 	var registered, others sync.WaitGroup
 	var failed []error
@@ -92,6 +93,7 @@ func askNameServers[T any](ctx context.Context, servers []NameServer, ask func(c
 			}
 		})
 	}
+
 	registered.Wait()
 	if enough {
 		cancel()

@@ -119,6 +119,7 @@ func (l *leaders) clusterOperator(r *http.Request, home string) (*operator, erro
 	if dial == nil {
 		dial = resolve.DialWithin(attemptTimeout)
 	}
+
 	var err error
 	o.client, err = client.New(client.Options{
 		AccessKey:   r.Header.Get(headerAccessKey),

@@ -49,6 +49,7 @@ func (ps *peers) relay(w http.ResponseWriter, r *http.Request, first *Failure, b
 		}
 		return
 	}
+
 	var sent any
 	if len(body) > 0 {
 		sent = json.RawMessage(body)
@@ -65,6 +66,7 @@ func (ps *peers) relay(w http.ResponseWriter, r *http.Request, first *Failure, b
 		}
 		return err
 	})
+
 	var refused *RefusedError
 	switch {
 	case outbound.NotSent(err) && !inDoubt: // the leader went down after the ping

@@ -114,6 +114,7 @@ func (rt *router) proxy(w http.ResponseWriter, r *http.Request) bool {
 		reply(w, http.StatusMisdirectedRequest, failure(say("password_stays", "broker group {group} is on other nodes, and passwords do not travel between nodes; do this at http://{to}", "group", r.PathValue("group"), "to", to)))
 		return true
 	}
+
 	body, err := bufferBody(r)
 	if err != nil {
 		reply(w, http.StatusBadRequest, failure(badBody(err)))
@@ -121,6 +122,7 @@ func (rt *router) proxy(w http.ResponseWriter, r *http.Request) bool {
 	}
 	r, done := rt.peers.withProxyDeadline(r, to)
 	defer done()
+
 	proxy := httputil.ReverseProxy{
 		Rewrite: func(p *httputil.ProxyRequest) {
 			p.SetURL(&url.URL{Scheme: "http", Host: to})

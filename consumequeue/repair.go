@@ -54,6 +54,7 @@ func (s *Store) Repair(damage BlockError, find func(after, before offset.Physica
 	if damage.First < oldest || damage.First >= stored { // Open has removed the block
 		return nil
 	}
+
 	// intactFrom returns the first offset from at on, in steps, that can be read or lies outside the queue.
 	intactFrom := func(at, step offset.Queue, outside offset.Physical) (offset.Queue, offset.Physical, error) {
 		for ; at >= oldest && at < next; at += step {
@@ -72,6 +73,7 @@ func (s *Store) Repair(damage BlockError, find func(after, before offset.Physica
 	if err != nil {
 		return err
 	}
+
 	units, err := find(after, before)
 	if err != nil {
 		return err

@@ -52,6 +52,7 @@ func (k *kvService) run(ctx context.Context, due func() brokersDue) {
 	var paused <-chan time.Time
 	always := make(chan struct{})
 	close(always)
+
 	for {
 		if len(pending) == 0 && paused == nil {
 			pending = k.unstored()
@@ -60,6 +61,7 @@ func (k *kvService) run(ctx context.Context, due func() brokersDue) {
 		if len(pending) > 0 {
 			next = always
 		}
+
 		select {
 		case <-ctx.Done():
 			return
@@ -162,6 +164,7 @@ func (k *kvService) store(ctx context.Context, c kvChange) error {
 	} else if len(leaders) == 0 {
 		return errNoKVGroup
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, kvStoreTimeout)
 	defer cancel()
 	for _, leader := range leaders {
@@ -180,6 +183,7 @@ func (k *kvService) store(ctx context.Context, c kvChange) error {
 			return unavailable("broker group %s may or may not have stored the change: %v", leader.group, err)
 		}
 	}
+
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.forgetLocked(c)

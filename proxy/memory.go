@@ -50,6 +50,7 @@ func (p *Proxy) serveSend(_ any, stream grpc.ServerStream) error {
 	if !ok {
 		return status.Error(codes.Internal, "BUG: this version of gRPC does not tell the length of a message")
 	}
+
 	size, err := readLength(reader, p.requestMax())
 	if err != nil {
 		return err
@@ -61,6 +62,7 @@ func (p *Proxy) serveSend(_ any, stream grpc.ServerStream) error {
 		}
 		defer p.sends.Unreserve(size)
 	}
+
 	req, err := p.readSend(ctx, reader, size)
 	if err != nil {
 		return err
@@ -71,6 +73,7 @@ func (p *Proxy) serveSend(_ any, stream grpc.ServerStream) error {
 		}
 		defer p.sends.Add(-size)
 	}
+
 	resp, err := p.interceptor.answerUnary(ctx, req, sendInfo, func(ctx context.Context, _ any) (any, error) { return p.SendMessage(ctx, req) })
 	if err != nil {
 		return err

@@ -64,6 +64,7 @@ func New(o Options) (*Proxy, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
 	}
+
 	logger := o.Logger.Named("grpc")
 	cluster, err := brokers.NewCluster(brokers.Options{
 		NameServers:        o.NameServers,
@@ -76,6 +77,7 @@ func New(o Options) (*Proxy, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	p := &Proxy{
 		options:   o,
 		cluster:   cluster,
@@ -96,6 +98,7 @@ func New(o Options) (*Proxy, error) {
 	if err := p.interceptor.register(o.Metrics); err != nil {
 		return nil, err
 	}
+
 	p.server = grpc.NewServer(
 		grpc.MaxRecvMsgSize(p.requestMax()),
 		grpc.ConnectionTimeout(prefaceMax),

@@ -263,6 +263,7 @@ func (a *admission) gatherLocked(in *instance, own diskspace.Report, first, end 
 			a.group.Absent = append(a.group.Absent, diskspace.Absentee{Since: a.absentSince[id], Last: last, ID: string(id)})
 			continue
 		}
+
 		delete(a.absentSince, id)
 		if last != nil {
 			a.group.Followers = append(a.group.Followers, *last)
@@ -270,6 +271,7 @@ func (a *admission) gatherLocked(in *instance, own diskspace.Report, first, end 
 			a.group.FollowersNeeded = max(a.group.FollowersNeeded-1, 0)
 		}
 	}
+
 	if a.needs.Redundancy {
 		a.group = a.group.WithSimilarDisks()
 	}

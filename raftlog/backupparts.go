@@ -146,6 +146,7 @@ func (r *Restorer) Snapshot(src io.Reader) error {
 	if err != nil {
 		return broken(err)
 	}
+
 	if err := r.restoring.image(m, io.LimitReader(src, m.stateBytes)); err != nil {
 		return broken(err)
 	}
@@ -157,6 +158,7 @@ func (r *Restorer) Snapshot(src io.Reader) error {
 	if err := r.visitor.Image(m.index(), state); err != nil {
 		return fmt.Errorf("%w: %w", ErrBackup, err)
 	}
+
 	if err := r.restoring.log.Reset(m.index(), m.position); err != nil {
 		return err
 	}

@@ -146,6 +146,7 @@ func (e *engine) newInstance() (*instance, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var current atomic.Pointer[raft.Raft]
 	f := &fsm{applier: s.applier, log: s.log, history: s.history, fatal: e.fail, changed: e.applied.changed}
 	f.applied.Store(uint64(s.applier.Applied()))
@@ -176,6 +177,7 @@ func (e *engine) newInstance() (*instance, error) {
 	// sets its heartbeat handler when it is done with that and before it starts a goroutine.
 	logs.scanning.Store(true)
 	s.images.setBase(s.base())
+
 	t := e.net.Transport(e, func() {
 		logs.scanning.Store(false)
 		s.images.setBase(nil)
@@ -184,6 +186,7 @@ func (e *engine) newInstance() (*instance, error) {
 		t.Grew(s.log.LastIndex())
 		e.appends.Touch()
 	}
+
 	r, err := raft.NewRaft(e.raftConfig(), f, logs, terms, s.images, t)
 	if err != nil {
 		t.Cut()

@@ -36,6 +36,7 @@ func (m *members) awaitMajority(ctx context.Context, in *instance, voters []Serv
 	m.lease.wantAnswers()
 	limited, cancel := context.WithTimeout(ctx, 4*m.timeout)
 	defer cancel()
+
 	var missing, leaving []string
 	enough := false
 	err := m.await(limited, in, func() bool {
@@ -60,6 +61,7 @@ func (m *members) awaitMajority(ctx context.Context, in *instance, voters []Serv
 		enough = left-len(missing) > len(voters)/2
 		return enough || (len(leaving) > 0 && left <= len(voters)/2)
 	})
+
 	switch {
 	case err == nil && enough:
 		return nil

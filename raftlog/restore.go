@@ -58,6 +58,7 @@ func newRestoring(o Options) (*restoring, error) {
 	if _, err := o.FS.Stat(o.Dir); !errors.Is(err, fs.ErrNotExist) {
 		return nil, errors.Join(fmt.Errorf("%s: %w", o.Dir, fs.ErrExist), err)
 	}
+
 	r := &restoring{opts: o}
 	r.opts.Dir += restoringSuffix
 	if o.RealDir == o.Dir {
@@ -75,6 +76,7 @@ func newRestoring(o Options) (*restoring, error) {
 		Recovering: true,
 		Absent:     o.Absent,
 	}
+
 	if err := vfs.MakeDir(o.FS, r.opts.Dir); err != nil {
 		return nil, err
 	}

@@ -141,11 +141,13 @@ func (w *spaceWatch) measure() {
 	if share == nil {
 		return
 	}
+
 	w.learnStart(w.opts.Space.Retained())
 	log, wasFull := w.store.log, w.last.Load().Full
 	r, err := share.Measure(log.FreeBytes)
 	note, _ := w.leaderNote()
 	log.SetPromised(r.Promised + note.Copies)
+
 	hasSpace, remark := log.HasSpace()
 	switch {
 	case !wasFull && !hasSpace:
@@ -156,6 +158,7 @@ func (w *spaceWatch) measure() {
 		w.logger.Info("disk space available again: accepting sends")
 		w.opts.notify(Notice{Kind: NoticeDiskFree})
 	}
+
 	r.Reserve, r.Full, r.LargestSegment = log.ReserveBytes(), !hasSpace, log.LargestSegment()
 	if r.Full {
 		r.SinceFull = max(int64(r.End-w.fullAt), 0)

@@ -98,6 +98,7 @@ func (q *outQueue) add(cmd *Command, l *Limits, c *call) error {
 	if q.closed != nil {
 		return q.closed
 	}
+
 	if q.buf == nil || len(q.cur) > cap(q.cur)*3/4 {
 		q.much = q.much || q.buf != nil || len(cmd.Body) > 0
 		q.retire()
@@ -114,6 +115,7 @@ func (q *outQueue) add(cmd *Command, l *Limits, c *call) error {
 	if n > int64(l.FrameBytes) || head > prefixSize+l.HeaderBytes { // the peer would close the connection
 		return ErrFrameSize
 	}
+
 	switch {
 	case len(cmd.Body) <= bodyCopyMax:
 		q.cur = append(buf, cmd.Body...)
@@ -128,6 +130,7 @@ func (q *outQueue) add(cmd *Command, l *Limits, c *call) error {
 		q.seal()
 		q.segs = append(q.segs, segment{bytes: cmd.Body, written: cmd.Written})
 	}
+
 	q.queued += n
 	if c != nil {
 		c.end.Store(q.queued)
@@ -186,6 +189,7 @@ func (q *outQueue) resize(n int64) {
 func (q *outQueue) take(b *batch) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+
 	q.retire()
 	for q.next < len(q.segs) && b.size < writeMax {
 		s := &q.segs[q.next]
@@ -206,6 +210,7 @@ func (q *outQueue) take(b *batch) bool {
 		*s = segment{}
 		q.next++
 	}
+
 	switch {
 	case q.next == len(q.segs):
 		q.segs, q.next = q.segs[:0], 0

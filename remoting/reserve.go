@@ -27,6 +27,7 @@ func (f *frameReader) reserve(p prefix) error {
 		f.reserved = size
 		return nil
 	}
+
 	defer f.resume()
 	r := &Request{Conn: c}
 	var timeout <-chan time.Time
@@ -38,6 +39,7 @@ func (f *frameReader) reserve(p prefix) error {
 			timeout = time.After(reserveWait)
 		}
 	}
+
 	if c.o.budget.Reserve(size, c.closing, timeout) {
 		f.reserved = size
 		return nil
@@ -45,6 +47,7 @@ func (f *frameReader) reserve(p prefix) error {
 	if timeout == nil {
 		return ErrConnClosed
 	}
+
 	c.o.stats.Requests.Add(1)
 	c.o.log.warn("large request refused: the memory for requests is in use", "remote", c.RemoteAddr().String(), "bytes", size)
 	c.writer.respond(r, Command{Code: protocol.SystemBusy, Remark: remarkNoMemory})

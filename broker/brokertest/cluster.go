@@ -201,6 +201,7 @@ func (c *Cluster) startMembers(t testing.TB, size int, dir string, logger hclog.
 		advertised[m.name] = m.clientPort.addr
 		c.members = append(c.members, m)
 	}
+
 	cleanUp(t, "broker group", c.killAll)
 	for _, m := range c.members {
 		m.options = broker.Options{

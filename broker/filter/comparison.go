@@ -58,6 +58,7 @@ func (p *parser) equals(left node, first token, opposite bool) (node, error) {
 func (p *parser) comparison() (node, error) {
 	first := p.peek()
 	left, err := p.unary()
+
 	for n := 0; err == nil; n++ {
 		t, ok := p.accept("<", "<=", ">", ">=", "NOT", "BETWEEN", "IN", "CONTAINS", "STARTSWITH", "ENDSWITH")
 		if !ok {
@@ -66,6 +67,7 @@ func (p *parser) comparison() (node, error) {
 		if err = p.link(n, t); err != nil {
 			break
 		}
+
 		opposite := t.word == "NOT"
 		if opposite {
 			if t, ok = p.accept("BETWEEN", "IN", "CONTAINS", "STARTSWITH", "ENDSWITH"); !ok {

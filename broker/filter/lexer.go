@@ -105,6 +105,7 @@ func (l *lexer) next() error {
 		l.add(digits, word, n)
 		return nil
 	}
+
 	for _, s := range symbols {
 		if strings.HasPrefix(l.rest(), s) {
 			l.add(symbol, s, len(s))

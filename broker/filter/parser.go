@@ -67,6 +67,7 @@ func (p *parser) unary() (node, error) {
 		return nil, p.mistake(p.peek(), fmt.Sprintf("more than %d signs and parentheses lie in each other", depthMax))
 	}
 	defer func() { p.depth-- }()
+
 	if t, ok := p.accept("("); ok {
 		inner, err := p.or()
 		if err == nil {
@@ -76,6 +77,7 @@ func (p *parser) unary() (node, error) {
 	} else if t.kind == name {
 		return p.reference(), nil
 	}
+
 	sign, ok := p.accept("+", "-", "NOT")
 	if !ok {
 		return p.literal()
@@ -85,6 +87,7 @@ func (p *parser) unary() (node, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	switch sign.word {
 	case "NOT":
 		of, err = p.condition(of, first)

@@ -104,6 +104,7 @@ func (m *machine) applyPutAccess(e entry, payload []byte, r *raftlog.Result) {
 		r.Code = Stale
 		return
 	}
+
 	next := &Access{Version: version + 1, Texts: maps.Clone(is.Texts)}
 	for name, text := range texts {
 		if text == "" {
@@ -116,6 +117,7 @@ func (m *machine) applyPutAccess(e entry, payload []byte, r *raftlog.Result) {
 		r.Code = Invalid
 		return
 	}
+
 	r.Code, e.out.access = OK, true
 	m.putRecord(tableAccess, "", binary.BigEndian.AppendUint64(nil, next.Version))
 	for name, text := range texts {

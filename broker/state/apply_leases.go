@@ -23,6 +23,7 @@ func (m *machine) applyTakeMessages(_ entry, payload []byte, r *raftlog.Result) 
 		r.Code = NoSuchTopic
 		return
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	consumer := offsetsOf(m).find(p.group, p.topic, p.queue)
@@ -36,6 +37,7 @@ func (m *machine) applyTakeMessages(_ entry, payload []byte, r *raftlog.Result) 
 	if !p.canLeaseAll(l, offset.Range{Min: consumer.offset, Max: m.nextOffset(k)}, m.meta.groupTime) || m.leasesExpired(k, &p) {
 		return
 	}
+
 	r.Code = OK
 	if l == nil {
 		l = table.make(string(p.group), string(p.topic), p.queue)

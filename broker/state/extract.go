@@ -87,6 +87,7 @@ func extractCopies(fsys vfs.FS, dir string, visit func(stored []byte, at offset.
 	if !survivorsOf(m).InUse() && !carriedOf(m).InUse() {
 		return nil
 	}
+
 	var carried []SurvivorCopy // they are few, and one that has moved again lies behind later ones
 	_, _ = commitlog.Verify(fsys, path.Join(dir, logDir), func(at offset.Physical, e commitlog.Entry) error {
 		if e.Type != commandType {
@@ -103,6 +104,7 @@ func extractCopies(fsys vfs.FS, dir string, visit func(stored []byte, at offset.
 			return failed
 		})
 	})
+
 	slices.SortStableFunc(carried, func(a, b SurvivorCopy) int { return cmp.Compare(a.Original, b.Original) })
 	for i := 0; failed == nil && i < len(carried); i++ {
 		failed = visit(carried[i].Stored, carried[i].Ordinal+m.offsetShift(carried[i].Queue))

@@ -78,11 +78,13 @@ func (m *machine) applyChangeInstances(e entry, payload []byte, r *raftlog.Resul
 	if !ok || p.bad {
 		return
 	}
+
 	t := m.topics.get(k.Topic)
 	r.Code = NoSuchTopic
 	if t == nil && !instances.ConcernsLightQueue(k, change) {
 		return
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	env := instances.Env{WallTime: e.wallTime, GroupTime: m.meta.groupTime}
@@ -93,6 +95,7 @@ func (m *machine) applyChangeInstances(e entry, payload []byte, r *raftlog.Resul
 	if consumer := offsetsOf(m).get(k.Group, k.Topic, k.Queue); consumer != nil {
 		env.Generation = consumer.generation
 	}
+
 	row := instancesOf(m).Table[k.Group][k]
 	r.Code = Stale
 	if change.Apply(&row, env) {

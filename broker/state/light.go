@@ -38,6 +38,7 @@ func init() {
 			},
 		}
 	}
+
 	const deliveries = "for each message varint offset, varint fence"
 	registerCommands(
 		command(light.KindCommit, "commitLight", "for each offset text queue, text group, varint mode, varint offset, varint parent topic id",
@@ -187,6 +188,7 @@ func (rd MessageReader) readLight(b *LightBatch, read *LightRead, from offset.Qu
 		if q.Parent != b.Queue.Parent { // the name has passed to another topic, which the caller may not be allowed to read
 			return nil
 		}
+
 		b.Next = max(b.Next, q.First)
 		for _, ref := range references {
 			if len(b.Messages) >= read.Count {
@@ -284,6 +286,7 @@ func (rd MessageReader) PlanLightPop(pop LightPop) (take light.Take, b LightBatc
 		To:      c.Next,
 	}
 	b.Queue = q
+
 	for _, l := range again {
 		before := len(b.Messages)
 		if err = rd.readLight(&b, &pop.LightRead, l.Offset, 1); err != nil || b.Next == l.Offset {
@@ -295,6 +298,7 @@ func (rd MessageReader) PlanLightPop(pop LightPop) (take light.Take, b LightBatc
 			take.Dropped, b.Messages = append(take.Dropped, l.Offset), b.Messages[:before]
 		}
 	}
+
 	if room > 0 && c.Next < q.Next {
 		pop.Count = min(pop.Count, len(b.Messages)+room)
 		err = rd.readLight(&b, &pop.LightRead, c.Next, max(pop.Count, lightExaminedMax))

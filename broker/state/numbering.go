@@ -248,9 +248,11 @@ func (m *machine) applyRenumberQueues(e entry, payload []byte, r *raftlog.Result
 		r.Code = Invalid
 		return
 	}
+
 	r.Code = OK
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	old := m.numbering()
 	next := &numbering{ends: newTable[uint32, queueEnds]()}
 	highest := max(old.base(), lightOf(m).Highest())
@@ -269,6 +271,7 @@ func (m *machine) applyRenumberQueues(e entry, payload []byte, r *raftlog.Result
 	for topic, of := range ends {
 		next.ends.set(topic, of)
 	}
+
 	if clock < highest {
 		clock = highest + wrongClockMargin
 	}
@@ -279,6 +282,7 @@ func (m *machine) applyRenumberQueues(e entry, payload []byte, r *raftlog.Result
 	}
 	next.steps = append(slices.Clone(old.steps), step)
 	m.putRecord(tableRenumberings, "", stepsValue(next.steps))
+
 	m.shiftConsumersLocked(old, next)
 	lightOf(m).Renumber(step.base)
 	numberingOf(m).Store(next)

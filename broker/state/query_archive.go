@@ -306,6 +306,7 @@ func (rd MessageReader) ByKeys(hashes []uint32, begin, end int64, limit int) ite
 			}
 			return err == nil && left > 0
 		}
+
 		found, _, err := rd.state.findKeys(keyindex.Query{Hashes: hashes, Begin: begin, End: end, Max: limit})
 		c := rd.state.cold()
 		if c != nil { // the key index is trimmed later than the log
@@ -317,6 +318,7 @@ func (rd MessageReader) ByKeys(hashes []uint32, begin, end int64, limit int) ite
 		if !yieldAll(found, err) || c == nil {
 			return
 		}
+
 		if c.isBehind() {
 			yield(0, errArchiveBehind)
 			return
@@ -360,6 +362,7 @@ func (rd MessageReader) searchIntervals(c *coldArchive, low, high int, hashes []
 			}
 		}
 	}
+
 	var searches sync.WaitGroup
 	for i := range found {
 		if rd.ctx == nil {
@@ -369,6 +372,7 @@ func (rd MessageReader) searchIntervals(c *coldArchive, low, high int, hashes []
 		}
 	}
 	searches.Wait()
+
 	all := slices.Concat(found...)
 	slices.SortFunc(all, func(a, b offset.Physical) int { return cmp.Compare(b, a) })
 	for i, failure := range slices.Backward(failures) {
@@ -446,6 +450,7 @@ const exportUnits = 1000
 func (s *State) ExportMessages(k consumequeue.Key, ordinals offset.Range, withGroupTime bool, visit func(tier.Message) bool) error {
 	r := s.host.Log().Reader(false)
 	defer r.Close()
+
 	m := tier.Message{Queue: k, Ordinal: ordinals.Min}
 	var units []consumequeue.Unit
 	var near, entryEnd offset.Physical
@@ -457,6 +462,7 @@ func (s *State) ExportMessages(k consumequeue.Key, ordinals offset.Range, withGr
 		if len(units) == 0 {
 			return fmt.Errorf("queue %s ends at %d: %w", keyName(k), m.Ordinal, consumequeue.ErrOutOfRange)
 		}
+
 		for i, u := range units {
 			if u.Position >= near {
 				near = nearEnd(units[i:])
@@ -471,6 +477,7 @@ func (s *State) ExportMessages(k consumequeue.Key, ordinals offset.Range, withGr
 			if err != nil {
 				return fmt.Errorf("message at %d: %w", u.Position, err)
 			}
+
 			m.Unit, m.StoreTime, m.Stored, m.KeyHashes = u, p.storeTime, p.stored, m.KeyHashes[:0]
 			for b := p.keyHashes; len(b) > 0; b = b[4:] {
 				m.KeyHashes = append(m.KeyHashes, binary.BigEndian.Uint32(b))

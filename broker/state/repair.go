@@ -77,6 +77,7 @@ func (s *State) repairQueue(store *consumequeue.Store, damage consumequeue.Block
 		}
 		return e.Index, err
 	}
+
 	return store.Repair(damage, func(after, before offset.Physical) (units []consumequeue.Unit, err error) {
 		first, err := indexAt(after, log.FirstIndex())
 		if err != nil {

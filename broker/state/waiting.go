@@ -292,6 +292,7 @@ func (m *machine) applyEndWaits(_ entry, payload []byte, r *raftlog.Result) {
 			return
 		}
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	l := waitingOf(m)[p.kind]
@@ -299,6 +300,7 @@ func (m *machine) applyEndWaits(_ entry, payload []byte, r *raftlog.Result) {
 		r.Code = Stale
 		return
 	}
+
 	r.Code = OK
 	for at := p.from; at < p.to; {
 		number, place := blockOf(at)

@@ -105,6 +105,7 @@ func (c *conversion) readAll(files []File) {
 		}
 		c.files = append(c.files, f)
 	}
+
 	if len(c.files)+len(c.proxies)+len(c.problems) == 0 && len(files) > 0 {
 		c.problems = append(c.problems, config.Problem{
 			Origin:  files[0].Name,

@@ -63,12 +63,14 @@ func (c *conversion) members(hosts []string) {
 	if !slices.ContainsFunc(c.files, func(f *file) bool { return f.value("namesrvAddr") != "" }) {
 		c.note("namesrvAddr", "not set in any file: list the NameServers in namesrv addrs, or set NAMESRV_ADDR for the brokers")
 	}
+
 	nodes := nodes{}
 	for _, f := range c.files {
 		b, isNew := c.newGroup(f)
 		if !isNew {
 			continue
 		}
+
 		group := b.Name
 		files := c.filesOf(group)
 		preferred := c.agreed(files, "preferredLeaderId")
@@ -79,6 +81,7 @@ func (c *conversion) members(hosts []string) {
 				b.Raft.PreferredLeader = node
 			}
 		}
+
 		if n := len(b.Peers); n%2 == 0 {
 			c.remarks = append(c.remarks, Remark{
 				Places: []string{files[0].name},
@@ -211,6 +214,7 @@ func (c *conversion) reachable(m *member) {
 			}
 			continue
 		}
+
 		if strings.HasSuffix(a.address, ":0") {
 			e = m.file.find(a.portKey)
 		}

@@ -65,6 +65,7 @@ func ForBroker(in File, proxy *File, m Machine) (*Process, error) {
 	} else {
 		c.config.GRPC.Listen = "" // mqproxy may run on the same machine
 	}
+
 	dataDir := filepath.Join(cmp.Or(f.value("storePathRootDir"), filepath.Join(m.Home, "store")), "raftmq") // inside the volume
 	if f.value("brokerName")+f.value("dLegerGroup") == "" {
 		f.group, _ = name(m.BrokerName(dataDir))
@@ -74,8 +75,10 @@ func ForBroker(in File, proxy *File, m Machine) (*Process, error) {
 	if len(c.problems) > 0 {
 		return nil, c.problems
 	}
+
 	c.config.DataDir = dataDir
 	c.placeMember(f)
+
 	p := &Process{}
 	if strings.EqualFold(f.value("metricsExporterType"), "PROM") {
 		p.Metrics = config.JoinAddress(f.value("metricsPromExporterHost"), c.number(f, "metricsPromExporterPort", 5557))

@@ -63,6 +63,7 @@ func (c *conversion) readProxy(in File, number int) *file {
 		}
 		c.problems = append(c.problems, p)
 	}
+
 	for _, key := range slices.Sorted(maps.Keys(members)) {
 		e := entry{file: f, key: proxyKey(key), value: string(members[key]), line: lineAt(strings.Index(text, `"`+key+`"`))}
 		if e.value == "null" {

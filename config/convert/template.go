@@ -22,10 +22,12 @@ func ReadTemplate(files []File) (*Template, error) {
 	if len(c.problems) > 0 {
 		return nil, c.problems
 	}
+
 	c.spell()
 	c.takeProxies()
 	c.containers()
 	c.joinDLedgerGroups()
+
 	var hosts []string
 	for _, f := range c.files {
 		if b, isNew := c.newGroup(f); isNew {
@@ -44,6 +46,7 @@ func ReadTemplate(files []File) (*Template, error) {
 	if len(c.problems) > 0 {
 		return nil, c.problems
 	}
+
 	c.config.Namesrv.Doors = config.Default().Namesrv.Doors
 	c.remarks = slices.DeleteFunc(c.remarks, func(r Remark) bool { // the caller decides these
 		return r.Key == "namesrv doors" || r.Key == "storePathRootDir" || strings.Contains(r.Text, "nothing of the old store")

@@ -116,6 +116,7 @@ func (s *Store) writeMerged(name string, h header, sources []header, pause func(
 		}
 	}
 	heap.Init(&all)
+
 	if err := vfs.Discard(s.opts.FS, name); err != nil {
 		return err
 	}
@@ -124,6 +125,7 @@ func (s *Store) writeMerged(name string, h header, sources []header, pause func(
 		return err
 	}
 	defer f.Close()
+
 	var block []Entry
 	for b, written := h.append(nil), int64(0); len(all) > 0; b, written = b[:0], written+int64(len(b)) {
 		for len(all) > 0 && len(b) < mergeStepBlocks*blockSize {

@@ -45,6 +45,7 @@ func (r *release) image(name, dockerfile string, stages []stage, base func(arch 
 		"org.opencontainers.image.revision": r.commit,
 		"org.opencontainers.image.licenses": "Apache-2.0",
 	}
+
 	index := mutate.IndexMediaType(empty.Index, types.DockerManifestList) // Podman reads the health check only from Docker's types
 	var forDocker []dockerManifest
 	for _, s := range stages {
@@ -66,6 +67,7 @@ func (r *release) image(name, dockerfile string, stages []stage, base func(arch 
 			Descriptor: v1.Descriptor{Platform: &v1.Platform{OS: "linux", Architecture: s.arch}},
 		})
 	}
+
 	dir := filepath.Join(r.work, name+"_image")
 	path, err := layout.Write(dir, empty.Index)
 	if err != nil {
@@ -78,6 +80,7 @@ func (r *release) image(name, dockerfile string, stages []stage, base func(arch 
 	if err := path.AppendIndex(index, layout.WithAnnotations(names)); err != nil {
 		return err
 	}
+
 	entries, err := tree(dir, ".")
 	if err != nil {
 		return err
@@ -87,6 +90,7 @@ func (r *release) image(name, dockerfile string, stages []stage, base func(arch 
 		return err
 	}
 	entries = append(entries, entry{name: "manifest.json", mode: 0o644, data: manifest})
+
 	var all bytes.Buffer
 	if err := writeTar(&all, r.time, entries); err != nil {
 		return err
@@ -130,6 +134,7 @@ func (r *release) imageOf(s stage, settings v1.Config, entries []entry) (v1.Imag
 		entries = append(entries, entry{name: name, mode: 0o644, data: data})
 	}
 	entries[program].mode = 0o755
+
 	var files bytes.Buffer
 	if err := writeTar(&files, r.time, entries); err != nil {
 		return nil, err
@@ -139,11 +144,13 @@ func (r *release) imageOf(s stage, settings v1.Config, entries []entry) (v1.Imag
 	if err != nil {
 		return nil, err
 	}
+
 	base := mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.DockerManifestSchema2), types.DockerConfigJSON)
 	img, err := mutate.AppendLayers(base, layer)
 	if err != nil {
 		return nil, err
 	}
+
 	config, err := img.ConfigFile()
 	if err != nil {
 		return nil, err
@@ -156,6 +163,7 @@ func (r *release) imageOf(s stage, settings v1.Config, entries []entry) (v1.Imag
 func imageSettings(dockerfile string) (v1.Config, error) {
 	var c v1.Config
 	last := dockerfile[strings.LastIndex(dockerfile, "\nFROM ")+1:]
+
 	for line := range strings.Lines(last) {
 		word, rest, _ := strings.Cut(strings.TrimSpace(line), " ")
 		var err error

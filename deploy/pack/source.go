@@ -33,6 +33,7 @@ func newRelease(version, work string) (*release, error) {
 	if err := os.Mkdir(r.files, 0o755); err != nil {
 		return nil, err
 	}
+
 	if err := r.readCommit(); err != nil {
 		return nil, err
 	}
@@ -41,6 +42,7 @@ func newRelease(version, work string) (*release, error) {
 			return nil, fmt.Errorf("SOURCE_DATE_EPOCH: %w", err)
 		}
 	}
+
 	if err := r.buildHost(); err != nil {
 		return nil, err
 	}

@@ -44,6 +44,7 @@ func (r *release) stage(goos, arch string) (stage, error) {
 			return s, err
 		}
 	}
+
 	if err := r.build(goos, arch, s.program()); err != nil {
 		return s, err
 	}
@@ -56,6 +57,7 @@ func (r *release) stage(goos, arch string) (stage, error) {
 			return s, err
 		}
 	}
+
 	for pattern, dir := range copies {
 		if err := r.copy(pattern, filepath.Join(s.dir, dir)); err != nil {
 			return s, err
@@ -70,6 +72,7 @@ func (r *release) stage(goos, arch string) (stage, error) {
 			return s, err
 		}
 	}
+
 	notices, err := r.notices(goos, arch)
 	if err != nil {
 		return s, err

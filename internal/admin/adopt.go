@@ -96,6 +96,7 @@ func PlanAdoption(ctx context.Context, leaders []Leader, prefer string) (*Adopti
 				leaders[0].Name, a.CatalogGroup, leader.Name, named)
 		}
 	}
+
 	home := inventories[a.CatalogGroup]
 	if home == nil {
 		return nil, fmt.Errorf("broker group %s, which holds the catalog, is not registered; see: raftmq cluster status", a.CatalogGroup)
@@ -108,6 +109,7 @@ func PlanAdoption(ctx context.Context, leaders []Leader, prefer string) (*Adopti
 			return nil, fmt.Errorf("broker group %s: %w", a.CatalogGroup, err)
 		}
 	}
+
 	compared := map[string]*Inventory{a.CatalogGroup: home}
 	for _, name := range slices.Sorted(maps.Keys(inventories)) {
 		if inv := inventories[name]; home.Epoch != "" && inv.Epoch == home.Epoch && inv.Revision <= home.Revision {
@@ -157,6 +159,7 @@ func conflictsOf(inventories map[string]*Inventory) (conflicts []Conflict) {
 			digests[item][group] = digest
 		}
 	}
+
 	for item, of := range digests {
 		c := Conflict{Kind: item.Kind, Name: item.Name}
 		for _, group := range groups {
@@ -174,6 +177,7 @@ func conflictsOf(inventories map[string]*Inventory) (conflicts []Conflict) {
 			conflicts = append(conflicts, c)
 		}
 	}
+
 	slices.SortFunc(conflicts, func(a, b Conflict) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name)) })
 	return conflicts
 }

@@ -158,6 +158,7 @@ func DeleteGroup(group string, keep Keep) Operation {
 		header = WithField{header, protocol.DeletionField, rand.Text()}
 		withDeadLetters = WithField{header, protocol.DeadLettersField, message.DLQTopic(group)}
 	}
+
 	return func(ctx context.Context, leader Leader) error {
 		// The topics go before the consumer group, so that another attempt after a failure still finds it. The retry
 		// topic goes first because it needs the same permission as the consumer group. An ACL rule can protect the dead

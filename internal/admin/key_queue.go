@@ -39,6 +39,7 @@ func (r *KeyRouter) Queue(ctx context.Context, c *client.Client, m *client.Messa
 	if key == (client.Key{}) {
 		return nil, nil
 	}
+
 	cached, _ := r.kinds.Load(m.Topic)
 	kind, known := cached.(keyedKind)
 	lookUp := c.RefreshRoute
@@ -60,6 +61,7 @@ func (r *KeyRouter) Queue(ctx context.Context, c *client.Client, m *client.Messa
 			r.kinds.Store(m.Topic, kind)
 		}
 	}
+
 	if key.MessageGroup == "" {
 		key.MessageGroup = key.Keys
 		switch {

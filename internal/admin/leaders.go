@@ -262,6 +262,7 @@ func run(ctx context.Context, leader Leader, retry bool, op Operation) Result {
 			return resp, err
 		},
 	}
+
 	var final error // of an attempt that is not repeated
 	retried := client.Insist(ctx, func() error {
 		requestFailed = false
@@ -272,6 +273,7 @@ func run(ctx context.Context, leader Leader, retry bool, op Operation) Result {
 		final = err
 		return nil
 	})
+
 	result := Result{Name: leader.Name, Err: cmp.Or(final, retried)}
 	switch {
 	case result.Err == nil:

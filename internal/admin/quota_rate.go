@@ -31,6 +31,7 @@ func parseRate(text string, unitOf func(unit string) (float64, error)) (float64,
 	if parts == nil {
 		parts = make([]string, 4)
 	}
+
 	number, err := strconv.ParseFloat(strings.NewReplacer(",", "", "_", "").Replace(parts[1]), 64)
 	if err != nil {
 		return 0, errors.New("use a rate such as 500, 2.5k/s or 600/min for messages and 10MiB/s for bytes, or unlimited")
@@ -38,6 +39,7 @@ func parseRate(text string, unitOf func(unit string) (float64, error)) (float64,
 	if number <= 0 {
 		return 0, errors.New("a limit must be greater than zero; unlimited removes it")
 	}
+
 	if parts[3] == "M" {
 		return 0, errors.New(`the period "M" can be minutes or months; write min, or a rate per day`)
 	}
@@ -49,6 +51,7 @@ func parseRate(text string, unitOf func(unit string) (float64, error)) (float64,
 	if err != nil {
 		return 0, err
 	}
+
 	rate := min(number*factor/seconds, math.MaxFloat64) // an overflow must not mean "unlimited"
 	return rate, CheckQuotaRate(rate)
 }

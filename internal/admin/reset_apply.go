@@ -61,6 +61,7 @@ func ApplyReset(ctx context.Context, a *client.Admin, group string, scope Scope,
 		if failed[q.Broker] != nil {
 			continue
 		}
+
 		stepCtx, cancel := Policy{Retry: true}.limit(ctx, !slices.ContainsFunc(rest, func(m Move) bool { return m.Queue.Broker != q.Broker }))
 		err := client.Insist(stepCtx, func() error {
 			moved, err := a.Reset(stepCtx, q.Broker, h)
@@ -82,6 +83,7 @@ func ApplyReset(ctx context.Context, a *client.Admin, group string, scope Scope,
 		}
 		cancel()
 	}
+
 	if len(failures) > 0 && done > 0 {
 		failures = append(failures, fmt.Errorf("the other %d of %d queues were reset; use --topic or --queue for the rest", done, len(moves)))
 	}

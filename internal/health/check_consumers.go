@@ -42,6 +42,7 @@ func (t *Thresholds) CheckConsumer(found []Finding, group string, c *Consumer) [
 	find := func(r *Rule, weight int64, more ...string) {
 		found = append(found, r.Find(append(more, "group", group, "consumer", c.Name)...).withWeight(weight))
 	}
+
 	var growth int64
 	if c.Active && c.Lag >= t.Growth {
 		growth = sustainedGrowth(c.LagHistory())
@@ -51,6 +52,7 @@ func (t *Thresholds) CheckConsumer(found []Finding, group string, c *Consumer) [
 		ageMax = min(t.Idle, t.Behind)
 	}
 	oldLag, oldRetries := c.Lag > 0 && c.LagAge > ageMax, c.Retries > 0 && c.RetryAge > ageMax
+
 	switch {
 	case !oldLag && !oldRetries && growth < t.Growth:
 	case c.Paused:
@@ -64,6 +66,7 @@ func (t *Thresholds) CheckConsumer(found []Finding, group string, c *Consumer) [
 	default:
 		find(RetryBacklog, c.Retries, "count", number(c.Retries), "seconds", number(c.RetryAge/time.Second))
 	}
+
 	if c.Full && !c.Paused && growth >= t.Growth {
 		find(ConsumersFull, growth)
 	}

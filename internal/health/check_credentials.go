@@ -18,6 +18,7 @@ func checkCredentials(g *Group) (found []Finding) {
 		}
 		conflicts[node][other] = why
 	}
+
 	for _, m := range g.Members {
 		for other, why := range m.CredentialErrors {
 			if isAddress := strings.Contains(other, ":"); !isAddress {
@@ -31,6 +32,7 @@ func checkCredentials(g *Group) (found []Finding) {
 			conflicts[m.Node] = m.CredentialErrors
 		}
 	}
+
 	mostFirst := func(a, b string) int { return cmp.Or(len(conflicts[b])-len(conflicts[a]), cmp.Compare(a, b)) }
 	for _, node := range slices.SortedFunc(maps.Keys(conflicts), mostFirst) {
 		others := slices.Sorted(maps.Keys(conflicts[node]))

@@ -121,6 +121,7 @@ func checkMembers(g *Group) (found []Finding) {
 		find := func(r *Rule, detail string, more ...string) {
 			found = append(found, r.Find(append(more, "node", m.Node, "group", g.Name)...).withDetail(detail))
 		}
+
 		if m.Failure != "" {
 			find(MemberFailed, m.Failure)
 			continue
@@ -142,6 +143,7 @@ func checkMembers(g *Group) (found []Finding) {
 		if m.Separate && g.Leader != nil {
 			find(SplitGroup, "", "leader", g.Leader.Node)
 		}
+
 		isStarting := !m.Serving && !m.Drained && m.Damage == ""
 		if isStarting && g.Leader != nil && g.Leader.Serving {
 			found = append(found, checkCatchingUp(g, m.Node)...)

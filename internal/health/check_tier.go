@@ -27,6 +27,7 @@ func checkTier(g *Group) (found []Finding) {
 	if !slices.ContainsFunc(g.Members, func(m Member) bool { return m.Tier.State != "" }) {
 		return nil
 	}
+
 	for _, m := range g.Members {
 		find := func(r *Rule, detail string, more ...string) {
 			found = append(found, r.Find(append(more, "node", m.Node, "group", g.Name)...).withDetail(detail))
@@ -45,6 +46,7 @@ func checkTier(g *Group) (found []Finding) {
 			find(TierDamaged, m.Tier.DamagedObject)
 		}
 	}
+
 	if l := g.Leader; l != nil && l.Tier.Lag > TierBehindAfter {
 		found = append(found, TierBehind.Find("group", g.Name, "seconds", number(int64(l.Tier.Lag/time.Second))))
 	}

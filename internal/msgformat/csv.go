@@ -132,6 +132,7 @@ func openCSV(in io.Reader) (rows *csv.Reader, header []string, err error) {
 			return nil, nil, err
 		}
 	}
+
 	rows = csv.NewReader(io.MultiReader(bytes.NewReader(bytes.Clone(line)), text))
 	rows.FieldsPerRecord = -1
 	if at := bytes.IndexAny(line, ",;\t"); at >= 0 {
@@ -139,6 +140,7 @@ func openCSV(in io.Reader) (rows *csv.Reader, header []string, err error) {
 		rows.TrimLeadingSpace = rows.Comma != '\t' && bytes.HasPrefix(line[at+1:], []byte(" "))
 	}
 	keeper.separator = byte(rows.Comma)
+
 	if header, err = rows.Read(); err != nil {
 		return nil, nil, err
 	}

@@ -81,6 +81,7 @@ func (w written) draft() (_ Draft, err error) {
 	if err := errors.Join(d.merge("tag", w.tag, message.PropertyTags), d.merge("keys", w.keys, message.PropertyKeys)); err != nil {
 		return d, err
 	}
+
 	if d.IsExported = w.isExported(); !d.IsExported {
 		d.Ignored = w.described
 	}
@@ -95,6 +96,7 @@ func (w written) draft() (_ Draft, err error) {
 	if d.hasStoredProperties() { // an export whose properties were spread over columns
 		d.dropProperties(ofOriginal, true)
 	}
+
 	if err := d.checkDelay(); err != nil {
 		return d, err
 	}

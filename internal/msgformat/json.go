@@ -34,6 +34,7 @@ func JSON(in io.Reader) Reader {
 		if isArray {
 			_, err = d.Token()
 		}
+
 		for err == nil {
 			limited.start = d.InputOffset()
 			if isArray && !d.More() {
@@ -51,6 +52,7 @@ func JSON(in io.Reader) Reader {
 				return
 			}
 		}
+
 		if _, ok := errors.AsType[*json.SyntaxError](err); ok {
 			err = fmt.Errorf("%w; %s", err, jsonAdvice)
 		}
@@ -148,6 +150,7 @@ func (w *written) setJSON(name string, value json.RawMessage) (err error) {
 	if err := CheckJSON(value); err != nil {
 		return err
 	}
+
 	into := func(target any, kind string) error {
 		if json.Unmarshal(value, target) != nil {
 			return errors.New("is not " + kind)

@@ -16,6 +16,7 @@ const attemptDelay = 100 * time.Millisecond
 func Race[T any](ctx context.Context, targets []T, dial func(context.Context, T) (net.Conn, error)) (net.Conn, []error) {
 	ctx, won := context.WithCancel(ctx)
 	defer won()
+
 	winner, failures := make(chan net.Conn, 1), make([]error, len(targets))
 	var attempts sync.WaitGroup
 	for i := 0; i < len(targets) && len(winner) == 0; i++ {
@@ -39,6 +40,7 @@ func Race[T any](ctx context.Context, targets []T, dial func(context.Context, T)
 		case <-time.After(attemptDelay):
 		}
 	}
+
 	attempts.Wait()
 	if len(winner) == 0 {
 		return nil, failures

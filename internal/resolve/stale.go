@@ -60,6 +60,7 @@ func (n network) lookupOrRecall(ctx context.Context, host string) (ips []net.IPA
 		n.answers.record(host, ips, err)
 		return ips, false, err
 	}
+
 	type result struct {
 		ips      []net.IPAddr
 		err      error
@@ -72,6 +73,7 @@ func (n network) lookupOrRecall(ctx context.Context, host string) (ips []net.IPA
 		ips, err := n.lookup(ctx, host)
 		done <- result{ips, err, n.answers.record(host, ips, err)}
 	}()
+
 	select {
 	case r := <-done:
 		if r.answered {

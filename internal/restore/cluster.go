@@ -54,12 +54,14 @@ func FindGroups(ctx context.Context, store objectstore.Store, s Selection, liste
 	if err != nil {
 		return nil, err
 	}
+
 	groups := slices.Concat(listed, slices.DeleteFunc(slices.Clone(c.Groups), func(name string) bool { return slices.Contains(listed, name) }))
 	for _, name := range s.Without {
 		if !slices.Contains(groups, name) {
 			return nil, fmt.Errorf("cannot leave out broker group %q: the cluster has %s", name, strings.Join(groups, ", "))
 		}
 	}
+
 	var sources []Source
 	var missing []string
 	for i, name := range groups {

@@ -135,6 +135,7 @@ func (r *Restore) selectPoint(ctx context.Context) error {
 			}
 		}
 	}
+
 	if len(r.warnings) > 0 {
 		return fmt.Errorf("%w in archive %s is usable:\n  %s", ErrNoBackup, r.opts.Archive, strings.Join(r.warnings, "\n  "))
 	}

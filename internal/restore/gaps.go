@@ -101,6 +101,7 @@ func (r *Restore) appendGapCommands(dst []byte, replay *state.Replay, gaps []gap
 			lost = append(lost, g)
 		}
 	}
+
 	if len(inLog) > 0 {
 		r.warn(describeGaps(archive, inLog) + "; those messages are restored from the backup of the log")
 	}
@@ -109,6 +110,7 @@ func (r *Restore) appendGapCommands(dst []byte, replay *state.Replay, gaps []gap
 			dst, count = state.AppendMarkDamaged(dst, g.interval.Upload), count+1
 		}
 	}
+
 	switch {
 	case len(lost) == 0:
 	case r.opts.SkipDamaged:

@@ -41,6 +41,7 @@ func Periods(ctx context.Context, store objectstore.Store, a tier.Archive) (all 
 		if err != nil {
 			return nil, err
 		}
+
 		var covered backup.Chain
 		for _, snapshot := range l.Snapshots {
 			if snapshot < covered.Last {

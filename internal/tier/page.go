@@ -81,6 +81,7 @@ func decodePage(b []byte) (*page, error) {
 	if len(b) < pageHeaderSize {
 		return nil, errMalformed
 	}
+
 	p := &page{level: b[0], columns: int(b[1])}
 	rows, refs := int64(binary.BigEndian.Uint32(b[2:])), int64(binary.BigEndian.Uint32(b[6:]))
 	b = b[pageHeaderSize:]
@@ -90,6 +91,7 @@ func decodePage(b []byte) (*page, error) {
 	if p.columns == 0 || isTooLarge || isBadInnerPage {
 		return nil, errMalformed
 	}
+
 	p.refs, p.values = make([]ref, refs), make([]int64, values)
 	for i := range p.refs {
 		field := func(n int) uint32 { return binary.BigEndian.Uint32(b[4*n:]) }
@@ -99,6 +101,7 @@ func decodePage(b []byte) (*page, error) {
 		}
 		p.refs[i], b = r, b[refSize:]
 	}
+
 	for column := range p.columns {
 		value := int64(0)
 		for i := column; i < len(p.values); i += p.columns {

@@ -23,6 +23,7 @@ func (v View) ReadAhead(k consumequeue.Key, from offset.Queue, wanted func(tagsC
 	if err != nil {
 		return
 	}
+
 	// Pages are fetched twice as far ahead as blocks, so that each block is known when its turn comes.
 	window := min(readAheadBytes, v.reader.cache.capacity/8)
 	bytes, blocks, pageBytes := window, readAheadBlocks, 2*window
@@ -30,6 +31,7 @@ func (v View) ReadAhead(k consumequeue.Key, from offset.Queue, wanted func(tagsC
 	v.ahead = func(row []int64) bool {
 		return pagesEnd > 0 && queueKeyOf(row) == k && offset.Queue(row[messageOrdinal]) < pagesEnd
 	}
+
 	for i := first; i < min(first+readAheadIntervals, v.intervals.Len()) && pageBytes > 0; i++ {
 		pagesEnd = 0
 		in := v.intervals.At(i)
@@ -41,6 +43,7 @@ func (v View) ReadAhead(k consumequeue.Key, from offset.Queue, wanted func(tagsC
 		if err != nil {
 			continue
 		}
+
 		next, meanSize := max(from, q.First), max(q.Bytes/int64(q.Next-q.First), 1)
 		pagesEnd, pageBytes = next+offset.Queue(pageBytes/meanSize), pageBytes-meanSize*int64(q.Next-next)
 		_, err = v.scan(table, atMessage(k, messageOrdinal, int64(next)), func(leaf *page, row int) bool {

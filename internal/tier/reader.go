@@ -90,6 +90,7 @@ func (r *Reader) Await(ctx context.Context, try func() error) error {
 	case <-ctx.Done():
 		return appendMissing(nil, missing)[0].unavailable(context.Cause(ctx))
 	}
+
 	var pinned []*entry
 	defer func() { r.cache.unpin(pinned...) }()
 	for IsMiss(missing) {

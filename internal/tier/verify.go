@@ -69,6 +69,7 @@ func (v View) verifyClass(in *Interval, expected int64) error {
 			}
 		}
 	}
+
 	if slices.ContainsFunc(in.Skipped, func(o DataObject) bool { return o.Class == in.Classes[0].ID }) {
 		return nil // rows are missing from all its tables
 	}

@@ -128,6 +128,7 @@ func (v View) readInterval(in *Interval, q Queue, from, end offset.Queue, withBy
 	if err != nil {
 		return false, err
 	}
+
 	blocks := blockReader{view: v, table: table}
 	var failure error
 	next := q.Next // the first readable message after a gap
@@ -152,6 +153,7 @@ func (v View) readInterval(in *Interval, q Queue, from, end offset.Queue, withBy
 		from, more = from+1, visit(m)
 		return more && from < end
 	})
+
 	switch err = cmp.Or(err, failure); {
 	case err != nil || !more || from == end:
 		return more && err == nil, err
@@ -178,6 +180,7 @@ func (v View) findInterval(k consumequeue.Key, ordinal offset.Queue, low int) (i
 	}
 	var detours []detour
 	var damage error // of an interval that may have the message
+
 	for first := low > 0; low < high || len(detours) > 0; first = false {
 		if last := len(detours) - 1; low >= high {
 			low, high, damage, detours = detours[last].low, detours[last].damaged, detours[last].err, detours[:last]
@@ -187,6 +190,7 @@ func (v View) findInterval(k consumequeue.Key, ordinal offset.Queue, low int) (i
 		if first {
 			i = low
 		}
+
 		q, err := v.Queue(v.intervals.At(i), k)
 		if IsMiss(err) && !first {
 			err = &MissError{pages: v.appendProbes(appendMissing(nil, err), k, low, high, searchLevels)}
@@ -204,6 +208,7 @@ func (v View) findInterval(k consumequeue.Key, ordinal offset.Queue, low int) (i
 			return i, q, nil
 		}
 	}
+
 	if damage != nil {
 		return 0, Queue{}, damage
 	}
@@ -281,6 +286,7 @@ func (v View) OrdinalByTime(k consumequeue.Key, time int64) (ordinal offset.Queu
 	if i == v.intervals.Len() {
 		return 0, false, nil
 	}
+
 	in := v.intervals.At(i)
 	q, err := v.Queue(in, k)
 	switch {
@@ -291,6 +297,7 @@ func (v View) OrdinalByTime(k consumequeue.Key, time int64) (ordinal offset.Queu
 	case q.FirstStoreTime >= time:
 		return q.First, true, nil
 	}
+
 	table, err := v.messageTable(in, q.Class)
 	if err != nil {
 		return 0, false, err
@@ -379,6 +386,7 @@ func (v View) FindByKeys(in *Interval, hashes []uint32, begin, end int64, limit 
 	if err != nil {
 		return nil, err
 	}
+
 	var found []offset.Physical
 	var failures []error
 	for _, table := range tables {
@@ -402,6 +410,7 @@ func (v View) FindByKeys(in *Interval, hashes []uint32, begin, end int64, limit 
 			}
 		}
 	}
+
 	if len(failures) > 0 {
 		return nil, combine(failures)
 	}

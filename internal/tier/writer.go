@@ -91,6 +91,7 @@ func (w *Writer) Add(ctx context.Context, m Message) error {
 	if w.queue == nil || w.queue.Key != m.Queue {
 		w.beginQueue(&m)
 	}
+
 	blockBytes := w.limits.blockBytes
 	if m.Class == PendingClass {
 		blockBytes = w.limits.pendingBlockBytes
@@ -98,6 +99,7 @@ func (w *Writer) Add(ctx context.Context, m Message) error {
 	if len(w.block)+len(m.Stored) > blockBytes || w.blockRows >= w.limits.pageRows {
 		w.endBlock()
 	}
+
 	topic, queue, position := int64(m.Queue.Topic), int64(m.Queue.Queue), int64(m.Unit.Position)
 	w.messages.add(topic, queue, int64(m.Ordinal), position, int64(m.Unit.Size), m.Unit.TagsCode, m.StoreTime, m.GroupTime,
 		int64(len(w.messages.leaf().refs)), int64(len(w.block)), int64(len(m.Stored)))
@@ -106,6 +108,7 @@ func (w *Writer) Add(ctx context.Context, m Message) error {
 		w.block = append(w.block, 0) // a block is never empty, even if its messages are lost
 	}
 	w.blockRows++
+
 	w.positions = append(w.positions, [...]int64{position, topic, queue})
 	for _, hash := range m.KeyHashes {
 		w.keys = append(w.keys, [...]int64{int64(hash), m.StoreTime, position})
@@ -113,6 +116,7 @@ func (w *Writer) Add(ctx context.Context, m Message) error {
 	if max(len(w.positions), len(w.keys)) >= w.limits.runRows {
 		w.endRun()
 	}
+
 	w.queue.Next++
 	w.queue.Bytes += int64(m.Unit.Size)
 	w.queue.LastStoreTime = m.StoreTime

@@ -91,6 +91,7 @@ func (l *Log) readPlaces(seg *segment, end place) (offsets []uint32, indexed boo
 			return offsets, true, nil
 		}
 	}
+
 	s, err := newScanner(watchedReads{seg.file, &l.calls}, l.seed, seg.first.position)
 	if err != nil {
 		return nil, false, err

@@ -97,6 +97,7 @@ func (l *Log) reset(target place, spare *spare) error {
 	if err != nil {
 		return err
 	}
+
 	seg, err := resetFiles(l.fs, l.opts.Dir, aside, l.segmentHeader(target), spare)
 	if errors.Is(err, ErrFull) {
 		spare.discard(l.fs)
@@ -109,6 +110,7 @@ func (l *Log) reset(target place, spare *spare) error {
 	if err != nil {
 		return err
 	}
+
 	l.w.lastTerm = 0
 	l.mu.Lock()
 	for _, old := range l.segments {
@@ -122,6 +124,7 @@ func (l *Log) reset(target place, spare *spare) error {
 	l.removals++
 	l.progressedLocked()
 	l.mu.Unlock()
+
 	return l.updateSide(true, func(s *sideState) { s.begin(target) })
 }
 

@@ -23,6 +23,7 @@ func finishReset(o Options, target place, isNew bool) error {
 	if done, err := isReset(o, files, header); done || err != nil {
 		return errors.Join(err, o.FS.SyncDir(o.Dir))
 	}
+
 	room, err := removeSpares(o, files)
 	if err != nil {
 		return err
@@ -34,6 +35,7 @@ func finishReset(o Options, target place, isNew bool) error {
 	if err != nil {
 		return err
 	}
+
 	var aside string
 	if n := len(files.setAside); n > 0 {
 		aside = path.Join(o.Dir, files.setAside[n-1])

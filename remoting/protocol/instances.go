@@ -68,6 +68,7 @@ func (g *GroupInstances) Add(more GroupInstances) {
 			sum.Last = s.Last
 		}
 	}
+
 	for _, f := range more.Filters {
 		i := slices.IndexFunc(g.Filters, func(known FilterInForce) bool { return known.Topic == f.Topic && known.Filter == f.Filter })
 		if i < 0 {
@@ -75,6 +76,7 @@ func (g *GroupInstances) Add(more GroupInstances) {
 		}
 		g.Filters[i].Clients = union(g.Filters[i].Clients, f.Clients)
 	}
+
 	for _, l := range more.Lags {
 		i, found := slices.BinarySearchFunc(g.Lags, l, func(a, b InstanceLag) int {
 			return cmp.Or(cmp.Compare(a.Client, b.Client), cmp.Compare(a.Topic, b.Topic))
@@ -85,6 +87,7 @@ func (g *GroupInstances) Add(more GroupInstances) {
 			g.Lags = slices.Insert(g.Lags, i, l)
 		}
 	}
+
 	g.AwaitReset = union(g.AwaitReset, more.AwaitReset)
 	if len(more.SharedIDs) > len(g.SharedIDs) {
 		g.SharedIDs = more.SharedIDs // each broker group sees the same instances at other ports

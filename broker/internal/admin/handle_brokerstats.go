@@ -52,6 +52,7 @@ func (a *brokerStats) allProgress(r *rpc.Request) error {
 	if err := h.Decode(r.Ext); err != nil {
 		return err
 	}
+
 	times := newStoreTimes(r, a.state)
 	defer times.cancel()
 	body := protocol.BrokerConsumeStats{BrokerAddr: a.address}
@@ -73,6 +74,7 @@ func (a *brokerStats) allProgress(r *rpc.Request) error {
 		}
 		body.ConsumeStatsList = append(body.ConsumeStatsList, map[string][]protocol.ConsumeStats{g.Name: all})
 	}
+
 	if times.miss != nil {
 		return times.miss
 	}

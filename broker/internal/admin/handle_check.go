@@ -76,6 +76,7 @@ func (h *changeChecker) checkEach(r *rpc.Request, c *admin.ChangeCheck) admin.Ch
 	may := func(on access.Resource, actions access.Action) bool {
 		return passes(on.String(), h.auth.May(r, on, actions))
 	}
+
 	for _, t := range c.Topics {
 		if on := rpc.TopicResource(t.TopicName); may(on, access.Create|access.Update) {
 			_, err := h.topics.wanted(r, &t, attributeText(t.Attributes))
@@ -108,5 +109,6 @@ func (h *changeChecker) checkEach(r *rpc.Request, c *admin.ChangeCheck) admin.Ch
 			may(access.Resource{Kind: p.Kind, Name: p.Name}, access.Delete)
 		}
 	}
+
 	return result
 }

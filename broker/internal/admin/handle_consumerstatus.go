@@ -37,6 +37,7 @@ func (h *consumerStatus) query(r *rpc.Request) error {
 	if err := q.Decode(r.Ext); err != nil {
 		return err
 	}
+
 	to := map[string]clients.Conn{}
 	for _, in := range h.consumers.Instances(q.Group) {
 		if q.ClientID == "" || q.ClientID == in.ClientID || q.ClientID == in.Name {
@@ -46,6 +47,7 @@ func (h *consumerStatus) query(r *rpc.Request) error {
 	if len(to) == 0 {
 		return rpc.Refuse(rpc.ErrNotOnline, "No Any Consumer online in the consumer group: [%s]", rpc.Truncate(q.Group))
 	}
+
 	all := &statusCollector{
 		r:         r,
 		remaining: len(to),

@@ -119,6 +119,7 @@ func (c *controller) elect(r *rpc.Request) error {
 		return rpc.Refuse(rpc.ErrBadParameter, "this is broker %s of cluster %s, not %s of %s",
 			c.config.Name, c.config.Cluster, rpc.Truncate(q.BrokerName), rpc.Truncate(q.ClusterName))
 	}
+
 	s := c.status()
 	var to raftlog.ServerID
 	for _, m := range s.Members {
@@ -129,6 +130,7 @@ func (c *controller) elect(r *rpc.Request) error {
 	if to == "" {
 		return rpc.Refuse(rpc.ErrBadParameter, "broker %s has no member with id %d; it has 0 to %d", c.config.Name, q.BrokerID, len(s.Members)-1)
 	}
+
 	ctx, cancel := context.WithTimeout(context.Background(), electTimeout)
 	defer cancel()
 	if err := c.transfer(ctx, string(to), r.Actor()); err != nil {
@@ -138,6 +140,7 @@ func (c *controller) elect(r *rpc.Request) error {
 	if !ok {
 		return rpc.Refuse(rpc.ErrSystem, "%s did not take leadership over in time", to.Name())
 	}
+
 	group := protocol.ElectedGroup{BrokerName: c.config.Name, Cluster: c.config.Cluster, BrokerAddrs: map[int64]string{}}
 	for _, m := range s.Members {
 		group.BrokerAddrs[replica.BrokerID(s.Members, to, m.ID)] = c.address(m.ID)

@@ -60,6 +60,7 @@ func (h *queueInspection) query(r *rpc.Request) error {
 		}
 		return rpc.Refuse(rpc.ErrSystem, "%d@%s is not exist!", q.QueueID, q.Topic)
 	}
+
 	k := consumequeue.Key{Topic: t.ID, Queue: q.QueueID}
 	bounds := h.state.Range(k)
 	body := protocol.ConsumeQueueUnits{MinQueueIndex: int64(bounds.Min), MaxQueueIndex: int64(bounds.Max)}
@@ -71,6 +72,7 @@ func (h *queueInspection) query(r *rpc.Request) error {
 			body.SubscriptionData = &subscription.Data
 		}
 	}
+
 	if from := offset.Queue(q.Index); from >= bounds.Min && from < bounds.Max && q.Count > 0 {
 		messages := r.Messages(h.state)
 		from = h.state.SkipHole(k, from)

@@ -95,6 +95,7 @@ func (h *replicaStatus) buildHAStatus(s *raftlog.Status, ends map[raftlog.Server
 		}
 		return protocol.HAStatus{HAClientRuntimeInfo: own}
 	}
+
 	all := protocol.HAStatus{Master: true, MasterCommitLogMaxOffset: int64(s.NextPosition)}
 	for _, m := range s.Members {
 		if m.ID == s.Self {
@@ -125,6 +126,7 @@ func (h *replicaStatus) epochs(r *rpc.Request) error {
 		BrokerID:    replica.BrokerID(s.Members, s.Leader, s.Self),
 		MaxOffset:   int64(s.NextPosition),
 	}
+
 	end := s.NextPosition
 	for last := s.LastIndex; last > 0 && last >= s.FirstIndex && len(body.EpochList) < epochsMax; {
 		lastEntry, _, err := h.state.LogEntry(last)
@@ -146,6 +148,7 @@ func (h *replicaStatus) epochs(r *rpc.Request) error {
 		})
 		end, last = start, first-1
 	}
+
 	slices.Reverse(body.EpochList)
 	return r.SucceedWith(body)
 }

@@ -104,12 +104,14 @@ func (a *runtimeInfo) addLog(table map[string]string) {
 	if total > 0 && free >= 0 {
 		ratio = float64(total-free) / float64(total)
 	}
+
 	voters := 0
 	for _, m := range s.Members {
 		if m.Voter {
 			voters++
 		}
 	}
+
 	for name, value := range map[string]string{
 		"brokerActive":             strconv.FormatBool(s.State == "leader"),
 		"earliestMessageTimeStamp": strconv.FormatInt(stats.Earliest(a.state, a.started), 10),

@@ -35,6 +35,7 @@ func (s *searches) search(r *rpc.Request) error {
 	if t == nil {
 		return rpc.Refuse(rpc.ErrNoTopic, "%s", protocol.RemarkNoTopic(rpc.Truncate(name)))
 	}
+
 	visible := func(m *message.Message) bool { // internal topics hold the scheduled and half messages of all topics
 		owner := msginfo.OwningTopic(m)
 		return owner == t.Name || !s.Auth.Check(r.Account, r.Client.Addr(), rpc.TopicResource(owner), access.Sub).Denied()

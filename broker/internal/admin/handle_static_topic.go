@@ -28,6 +28,7 @@ func (a *topicAdmin) updateStatic(r *rpc.Request) error {
 	if err := cmp.Or(validateNewTopic(h.Topic, a.fixed), a.checkStaticSupport()); err != nil {
 		return err
 	}
+
 	body, err := fastjson.Standard(r.Body, fastjson.Limits{})
 	if err != nil {
 		return refuseStatic(h.Topic, "the mapping does not decode: "+err.Error())
@@ -39,6 +40,7 @@ func (a *topicAdmin) updateStatic(r *rpc.Request) error {
 	if err := validateQueues(mapping.Queues, mapping.Queues, h.Perm); err != nil {
 		return err
 	}
+
 	t := state.Topic{
 		Name:        h.Topic,
 		ReadQueues:  mapping.Queues,
@@ -49,6 +51,7 @@ func (a *topicAdmin) updateStatic(r *rpc.Request) error {
 		Order:       h.Order,
 		Attributes:  map[string]string{},
 	}
+
 	old := a.State.Topic(h.Topic)
 	if old != nil {
 		maps.Copy(t.Attributes, old.Attributes)
@@ -67,6 +70,7 @@ func (a *topicAdmin) updateStatic(r *rpc.Request) error {
 			return refuseStatic(h.Topic, err.Error())
 		}
 	}
+
 	t.Attributes[topicattr.AttributeStatic] = mapping.String()
 	return a.put(r, []state.Topic{t})
 }

@@ -69,10 +69,12 @@ func (h *tableExport) timerMetrics(r *rpc.Request) error {
 	if !ok {
 		return r.SucceedWith(body)
 	}
+
 	bounds := h.State.Range(k)
 	if n := h.State.WaitCount(h.Kind, bounds.Max); n > scheduledScanMax {
 		return rpc.Refuse(rpc.ErrSystem, "%d scheduled messages wait, too many to count by topic", n)
 	}
+
 	var failed error
 	_, err := h.ForEach(k, bounds.Min, bounds.Max, func(_ offset.Queue, u consumequeue.Unit) bool {
 		var stored []byte

@@ -44,6 +44,7 @@ func (h *trimmer) trim(r *rpc.Request) error {
 	case h.State.FeatureLevel() < state.LevelExpire:
 		return rpc.Refuse(rpc.ErrIllegal, "topics can be trimmed when every member of this broker group runs release 0.6 or later")
 	}
+
 	var due []state.Expiry
 	var began []offset.Queue
 	leased := h.backlog.FirstLightLeased() // Apply stops at the other leases
@@ -61,6 +62,7 @@ func (h *trimmer) trim(r *rpc.Request) error {
 			due = append(due, state.Expiry{Queue: k, First: first - h.State.Origin(k)})
 		}
 	}
+
 	reply := func(func()) {
 		for queue := range below {
 			k := consumequeue.Key{Topic: t.ID, Queue: int32(queue)}

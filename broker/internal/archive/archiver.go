@@ -303,11 +303,13 @@ func (a *Archiver) Status() Status {
 	case archive.ReadOnly && p.err == nil:
 		s.State = StateReadOnly
 	}
+
 	s.Archive, s.Owner, s.Intervals, s.Bytes = string(archive.Name), archive.Owner, len(archive.Intervals), archive.Bytes
 	s.Damaged, s.FirstDamaged = a.damage.summary(archive)
 	if len(archive.Intervals) > 0 {
 		s.Oldest = time.UnixMilli(archive.Intervals[0].FirstStoreTime)
 	}
+
 	s.LagBytes = max(int64(a.State.LogEnd()-archive.End), 0)
 	if b, ok := a.nextBoundary(archive); ok {
 		s.Lag = max(a.Now().Sub(time.UnixMilli(b.WallTime)), time.Millisecond)

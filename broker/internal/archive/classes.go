@@ -61,6 +61,7 @@ func assignClasses(queues []queuePlan) []time.Duration {
 		}
 	}
 	limits := classLimits(retentions)
+
 	longest := make([]time.Duration, 1+len(limits))
 	for i := range queues {
 		q := &queues[i]
@@ -74,6 +75,7 @@ func assignClasses(queues []queuePlan) []time.Duration {
 		}
 		longest[q.class] = max(longest[q.class], q.retention)
 	}
+
 	slices.SortFunc(queues, func(a, b queuePlan) int {
 		return cmp.Or(cmp.Compare(a.class, b.class), cmp.Compare(a.key.Topic, b.key.Topic), cmp.Compare(a.key.Queue, b.key.Queue))
 	})

@@ -85,6 +85,7 @@ func (c *cleaner) round(ctx context.Context, sweep bool) {
 	if sweep {
 		c.nextSweep = time.Now()
 	}
+
 	if err := c.checkOwner(ctx, c.tier); err != nil { // even with nothing to delete, so that an idle leader notices that it is fenced
 		c.problems.note(ctx, cleaning, err)
 		return
@@ -96,10 +97,12 @@ func (c *cleaner) round(ctx context.Context, sweep bool) {
 		}
 		c.isCurrent = true
 	}
+
 	c.repairAll(ctx)
 	if archive = c.State.Archive(); archive == nil || archive.Tier != c.tier || ctx.Err() != nil {
 		return
 	}
+
 	if sweep {
 		err := c.sweep(ctx, archive)
 		c.problems.note(ctx, sweeping, err)
@@ -203,6 +206,7 @@ func (c *cleaner) deleteDropped(ctx context.Context, archive *state.Archive) err
 		deleted = nil
 		return c.propose(ctx, command)
 	}
+
 	due := c.GroupTime() - c.DeleteDelay.Milliseconds()
 	for _, iv := range archive.Records {
 		for _, d := range iv.Dropped {

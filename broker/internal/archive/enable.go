@@ -88,6 +88,7 @@ func (u *uploader) enable(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
+
 	members := u.Node.Status().Members
 	if u.newName == "" {
 		if err := u.deleteMarkers(ctx, members); err != nil {
@@ -98,10 +99,12 @@ func (u *uploader) enable(ctx context.Context) error {
 	if err := u.findMarkers(ctx, members); err != nil {
 		return err
 	}
+
 	t := state.Tier{Name: u.newName, Owner: 1, Lineage: u.Node.Lineage()}
 	if err := tier.Create(ctx, u.Store, t.Name, t.Lineage); err != nil {
 		return err
 	}
+
 	from := u.State.Retained()
 	if err := u.checkLogBegins(from); err != nil {
 		return err
@@ -114,6 +117,7 @@ func (u *uploader) enable(ctx context.Context) error {
 	if err := u.propose(ctx, state.AppendPutTier(nil, t, from)); err != nil {
 		return err
 	}
+
 	u.newName = ""
 	u.unsealed.Store(true) // a backup needs a snapshot that knows the archive
 	u.Logger.Info("tier turned on", "archive", t.Name, "index", uint64(from))

@@ -73,6 +73,7 @@ func (h *heartbeat) beat(ctx context.Context, t state.Tier) error {
 	if err != nil {
 		return err
 	}
+
 	if !h.Node.LeaseValid() {
 		return errStale
 	}
@@ -95,6 +96,7 @@ func (h *heartbeat) beat(ctx context.Context, t state.Tier) error {
 			return nil
 		}
 	}
+
 	return backup.PutEntry(ctx, h.Store, h.entry(t, cmp.Or(old, &backup.Entry{})))
 }
 

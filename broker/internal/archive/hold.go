@@ -154,6 +154,7 @@ func (h *LogHold) noteMissing(ctx context.Context, l *listing) error {
 		if err != nil {
 			return err
 		}
+
 		if len(found) == 0 {
 			continue
 		}

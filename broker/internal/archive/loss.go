@@ -36,6 +36,7 @@ func (a *Archiver) Loss(ctx context.Context, name string) (Loss, error) {
 	if err != nil {
 		return Loss{}, err
 	}
+
 	loss := Loss{
 		Cause:         damaged[name],
 		From:          time.UnixMilli(iv.FirstStoreTime),
@@ -46,6 +47,7 @@ func (a *Archiver) Loss(ctx context.Context, name string) (Loss, error) {
 	if loss.WholeInterval {
 		return loss, nil
 	}
+
 	// The gaps that a reader would meet are the loss. Other damaged objects of the class count as skipped, since they
 	// cannot be read either.
 	in := iv.Interval
@@ -56,6 +58,7 @@ func (a *Archiver) Loss(ctx context.Context, name string) (Loss, error) {
 		}
 		in.Skipped = append(slices.Clip(in.Skipped), o)
 	}
+
 	reader := tier.NewReader(tier.ReaderOptions{Store: a.Store, CacheBytes: indexCacheBytes})
 	defer reader.Close()
 	view := reader.View(d.archive, oneInterval{&in}).Waiting(ctx)

@@ -50,6 +50,7 @@ func (a *Archiver) CheckStore(ctx context.Context, voters []raftlog.ServerID, th
 	if own == nil && !thorough {
 		return nil
 	}
+
 	answers := make([]error, len(voters))
 	var asking sync.WaitGroup
 	for i, id := range voters {
@@ -58,6 +59,7 @@ func (a *Archiver) CheckStore(ctx context.Context, voters []raftlog.ServerID, th
 		}
 	}
 	asking.Wait()
+
 	failed := map[raftlog.ServerID]error{}
 	for i, err := range answers {
 		switch {
@@ -67,6 +69,7 @@ func (a *Archiver) CheckStore(ctx context.Context, voters []raftlog.ServerID, th
 			failed[voters[i]] = err
 		}
 	}
+
 	otherCan := slices.ContainsFunc(voters, func(id raftlog.ServerID) bool { return failed[id] == nil })
 	if own != nil && otherCan && a.Store != nil {
 		a.problems.note(ctx, checking, own) // the problems of the leader's tasks end with its term

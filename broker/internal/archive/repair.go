@@ -91,10 +91,12 @@ func (c *cleaner) repair(ctx context.Context, old *state.ArchivedInterval) error
 	case c.State.FeatureLevel() < state.LevelSafeguards:
 		return fmt.Errorf("interval %s has lost an object, and is uploaded again once all members run release 0.8", old.Upload)
 	}
+
 	u := &uploader{Archiver: c.Archiver, term: c.term}
 	if err := errors.Join(u.checkLogBegins(old.After), c.checkOwner(ctx, c.tier)); err != nil {
 		return err
 	}
+
 	c.repairs++
 	in := old.Interval
 	in.Upload = tier.RepairUpload(c.tier.Owner, c.term, old.Upload.Boundary, c.repairs)
@@ -103,6 +105,7 @@ func (c *cleaner) repair(ctx context.Context, old *state.ArchivedInterval) error
 		return err
 	}
 	iv := &state.ArchivedInterval{Retentions: assignClasses(queues), GroupTime: old.GroupTime}
+
 	t := &transfer{
 		uploader:     u,
 		task:         repairing,
@@ -117,6 +120,7 @@ func (c *cleaner) repair(ctx context.Context, old *state.ArchivedInterval) error
 	if iv.Interval, err = t.write(ctx, in, queues); err != nil {
 		return err
 	}
+
 	maps.DeleteFunc(c.witnesses, func(ref state.ClassRef, _ witness) bool { return ref.Boundary == in.Upload.Boundary })
 	if err := t.persist(ctx, func() error { return c.checkOwner(ctx, c.tier) }); err != nil {
 		return err
@@ -124,6 +128,7 @@ func (c *cleaner) repair(ctx context.Context, old *state.ArchivedInterval) error
 	if err := c.replace(ctx, iv); err != nil {
 		return err
 	}
+
 	c.Logger.Info("damaged interval uploaded again", "archive", archive.Name, "damaged", old.Upload, "new", in.Upload)
 	c.Backup.Refresh() // a restore must find the new record
 	c.sweepNow.Ring()

@@ -44,6 +44,7 @@ func (a *Archiver) BytesByTopic(ctx context.Context) (bytes map[string]int64, co
 		return nil, false, err
 	}
 	defer s.turn.leave()
+
 	archive := a.State.Archive()
 	if archive == nil || archive.Name != s.archive || s.hasReplaced(archive) {
 		s.reset(archive)
@@ -52,6 +53,7 @@ func (a *Archiver) BytesByTopic(ctx context.Context) (bytes map[string]int64, co
 	if archive == nil {
 		return nil, true, nil
 	}
+
 	if changes := s.changes(archive); len(changes) > 0 {
 		if _, err := a.open(ctx); err != nil {
 			return nil, false, err
@@ -60,6 +62,7 @@ func (a *Archiver) BytesByTopic(ctx context.Context) (bytes map[string]int64, co
 			return nil, false, err
 		}
 	}
+
 	bytes = map[string]int64{}
 	for id, n := range s.bytes {
 		if t := a.State.TopicByID(id); t != nil {
@@ -114,6 +117,7 @@ func (s *sizeTable) count(ctx context.Context, a *Archiver, archive *state.Archi
 	})
 	defer reader.Close()
 	view, began := reader.View(archive.Name, nil).Waiting(ctx), time.Now()
+
 	for batch := range slices.Chunk(changes, indexesAtOnce) {
 		if batch[0] != changes[0] && time.Since(began) >= stepDuration {
 			return false, nil
@@ -123,6 +127,7 @@ func (s *sizeTable) count(ctx context.Context, a *Archiver, archive *state.Archi
 			reading.Go(func() { c.read(view) })
 		}
 		reading.Wait()
+
 		for _, c := range batch {
 			switch {
 			case c.err == nil:

@@ -79,6 +79,7 @@ func (c *cleaner) sweep(ctx context.Context, archive *state.Archive) error {
 	if orphans > 0 {
 		c.Logger.Info("orphaned objects deleted", "archive", archive.Name, "objects", orphans)
 	}
+
 	var deleted []state.ClassRef
 	var lost []string
 	for _, m := range missing {
@@ -97,6 +98,7 @@ func (c *cleaner) sweep(ctx context.Context, archive *state.Archive) error {
 			}
 		}
 	}
+
 	if err = c.drop(ctx, deleted); err == nil && len(deleted) > 0 {
 		c.Logger.Info("expired messages dropped, which an earlier owner of the archive had deleted", "archive", archive.Name, "classes", len(deleted))
 	}

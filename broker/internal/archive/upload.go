@@ -108,6 +108,7 @@ func (u *uploader) upload(ctx context.Context, archive *state.Archive, to state.
 		Start:  archive.End,
 		End:    to.End,
 	}
+
 	name := uploadName{archive.Name, in.Upload}
 	if name == u.failed {
 		return u.abandoned
@@ -118,6 +119,7 @@ func (u *uploader) upload(ctx context.Context, archive *state.Archive, to state.
 	if err := u.checkOwner(ctx, archive.Tier); err != nil {
 		return err
 	}
+
 	queues, err := u.plan(in)
 	if err != nil {
 		return err
@@ -126,6 +128,7 @@ func (u *uploader) upload(ctx context.Context, archive *state.Archive, to state.
 	if iv.GroupTime, err = u.State.GroupTimeAt(to.Position); err != nil {
 		iv.GroupTime = u.GroupTime() // the messages expire later than they could
 	}
+
 	t := &transfer{uploader: u, task: uploading, tier: archive.Tier, endGroupTime: iv.GroupTime, endWallTime: to.WallTime}
 	t.pacer.currentRate = func() int64 { return u.rateFor(to) }
 	if iv.Interval, err = t.write(ctx, in, queues); err == nil {
@@ -136,6 +139,7 @@ func (u *uploader) upload(ctx context.Context, archive *state.Archive, to state.
 		u.failed, u.abandoned = name, fmt.Errorf("upload %s failed, and the next leader will repeat it: %v", in.Upload, err)
 		return err
 	}
+
 	u.Logger.Debug("interval archived", "archive", archive.Name, "index", uint64(to.Index), "logBytes", int64(in.End-in.Start))
 	return nil
 }
@@ -242,6 +246,7 @@ func (t *transfer) writeQueue(ctx context.Context, w *tier.Writer, q queuePlan) 
 		q.ordinals.Min++
 		return writeErr == nil
 	}
+
 	err := t.persist(ctx, func() error {
 		err := t.State.ExportMessages(q.key, q.ordinals, q.pending, add)
 		// A member that has others leaves the broker group over a corrupt record, and the next leader has an intact copy.
@@ -256,6 +261,7 @@ func (t *transfer) writeQueue(ctx context.Context, w *tier.Writer, q queuePlan) 
 		}
 		return nil
 	})
+
 	if err = errors.Join(err, writeErr); err != nil || q.ordinals.Min < q.ordinals.Max {
 		return err
 	}

@@ -59,6 +59,7 @@ func (a *Archiver) Verify(ctx context.Context, c Check) (Report, error) {
 			return Report{}, refusef("cursor %q does not belong to archive %s", c.Cursor, archive.Name)
 		}
 	}
+
 	if err := a.verifying.enter(ctx); err != nil {
 		return Report{}, err
 	}
@@ -66,6 +67,7 @@ func (a *Archiver) Verify(ctx context.Context, c Check) (Report, error) {
 	if archive = a.State.Archive(); archive == nil || archive.Name != name { // the wait may have been long
 		return Report{}, errStale
 	}
+
 	r, began := Report{Damaged: map[string]string{}}, time.Now()
 	isStepOver := func() bool {
 		return r.Intervals > 0 && (time.Since(began) >= stepDuration || len(r.Damaged) >= damagedPerStep)
@@ -84,6 +86,7 @@ func (a *Archiver) Verify(ctx context.Context, c Check) (Report, error) {
 			}
 		}
 	}
+
 	if err := markDamage(ctx, a); err != nil {
 		return Report{}, err
 	}

@@ -72,6 +72,7 @@ func (a *plainAdmin) put(r *rpc.Request) error {
 	if h.WhiteRemoteAddress != "" {
 		return errWhitelist
 	}
+
 	info := protocol.UserInfo{Username: h.AccessKey, Password: h.SecretKey, UserType: userNormal}
 	if h.Admin {
 		info.UserType = userSuper
@@ -91,6 +92,7 @@ func (a *plainAdmin) put(r *rpc.Request) error {
 	if err := a.update(r, &u, &info); err != nil {
 		return err
 	}
+
 	perms := access.PlainPerms{
 		DefaultTopic: h.DefaultTopicPerm,
 		DefaultGroup: h.DefaultGroupPerm,

@@ -27,6 +27,7 @@ func authenticate(table *users.Table, r *remoting.Command) (*users.Account, user
 	if u.Disabled {
 		return nil, users.Unauthenticated(users.DisabledUser, "User:%s is disabled", name)
 	}
+
 	text, _ := r.Ext.Get(protocol.FieldSignature)
 	signature, err := base64.StdEncoding.DecodeString(text)
 	date, signsDate := r.Ext.Get(protocol.FieldSignedDate)
@@ -40,6 +41,7 @@ func authenticate(table *users.Table, r *remoting.Command) (*users.Account, user
 	if err != nil {
 		return nil, users.Unauthenticated(users.WrongSecret, "check signature failed. The secret key of User:%s is another one", name)
 	}
+
 	if signsDate && !isStreamRecheck(r) {
 		if why := checkSignedDate(r.Code, date, time.Now()); why.Denied() {
 			return nil, why

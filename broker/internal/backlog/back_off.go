@@ -71,12 +71,14 @@ func (b *backOffs) followLocked(s *state.State, k consumequeue.Key, deadline tim
 	}
 	l, stored := b.levels[k], s.Range(k)
 	first := max(stored.Min, s.DelayCursor(k.Queue+1))
+
 	for ; len(l.retries) > 0 && l.retries[0].at < first; l.retries = l.retries[1:] {
 		to := l.retries[0].to.Value()
 		if b.counts[to]--; b.counts[to] == 0 {
 			delete(b.counts, to)
 		}
 	}
+
 	var buffer []byte
 	for l.unread = max(l.unread, first); l.unread < stored.Max; l.unread++ {
 		units, err := s.NonBlocking().Units(nil, k, l.unread, 1)

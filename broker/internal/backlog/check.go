@@ -22,6 +22,7 @@ func (v *View) Check(ctx context.Context, messages state.MessageReader, q loss.Q
 	if q.FromQueue < 0 || q.LogBytes < 0 || q.Retention < 0 {
 		return report, rpc.Refuse(rpc.ErrBadParameter, "the queue id, the size and the retention must not be negative")
 	}
+
 	var all []*state.Topic
 	if q.Topic == "" {
 		all, _ = v.state.Topics()
@@ -32,6 +33,7 @@ func (v *View) Check(ctx context.Context, messages state.MessageReader, q loss.Q
 	if err != nil {
 		return report, err
 	}
+
 	if q.Scope == loss.Age {
 		report.Undo = v.settings.Undo(v.groupTime()).Period
 	}
@@ -40,6 +42,7 @@ func (v *View) Check(ctx context.Context, messages state.MessageReader, q loss.Q
 			return report, err
 		}
 	}
+
 	readers := v.readers()
 	for _, t := range all {
 		if t.Compacted() && q.Scope != loss.All {
@@ -58,6 +61,7 @@ func (v *View) Check(ctx context.Context, messages state.MessageReader, q loss.Q
 			v.addTopic(&report, t, readers[t.Name], w)
 		}
 	}
+
 	rank := map[loss.Kind]int{loss.Broadcast: 1, loss.History: 2}
 	slices.SortFunc(report.Items, func(a, b loss.Item) int {
 		return cmp.Or(cmp.Compare(rank[a.Kind], rank[b.Kind]), cmp.Compare(b.Messages, a.Messages),

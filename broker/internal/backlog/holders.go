@@ -51,6 +51,7 @@ func (v *View) Holders() (h Holders, err error) {
 			one.Position, one.Messages, one.Bytes = min(one.Position, at), one.Messages+s.messages, one.Bytes+s.messages*size
 		}
 	}
+
 	slices.SortFunc(h.All, func(a, b Holder) int {
 		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Group, b.Group))
 	})

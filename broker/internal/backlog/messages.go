@@ -21,6 +21,7 @@ func EachMessage(s *state.State, messages state.MessageReader, k consumequeue.Ke
 		if len(units) == 0 && err == nil {
 			break
 		}
+
 		for len(units) > 0 {
 			run := 0
 			for run < len(units) && mayMatch(units[run].TagsCode) {
@@ -41,6 +42,7 @@ func EachMessage(s *state.State, messages state.MessageReader, k consumequeue.Ke
 				break
 			}
 		}
+
 		if IsGone(err) {
 			at = max(at+1, s.NextReadable(k, at, err))
 		} else if err != nil {

@@ -54,6 +54,7 @@ func addPendingFor(ctx context.Context, s *state.State, messages state.MessageRe
 	if messages != s.NonBlocking() {
 		messages = s.Blocking(ctx)
 	}
+
 	var stored []byte
 	for name, kind := range pendingKinds {
 		found := int64(0)

@@ -73,6 +73,7 @@ func (v *View) Survey() *Survey {
 	if changes.Until == last.mark && v.surveyor.last != nil {
 		return last
 	}
+
 	all, topicVersion := v.state.Topics()
 	groups, _ := v.state.Groups()
 	next := &Survey{
@@ -83,6 +84,7 @@ func (v *View) Survey() *Survey {
 	}
 	oldTopics, oldGroups := last.Topics, last.Groups
 	var pace wait.Pacer
+
 	for i, t := range all {
 		pace.Step()
 		for len(oldTopics) > 0 && oldTopics[0].Topic != t && oldTopics[0].Name < t.Name {
@@ -94,6 +96,7 @@ func (v *View) Survey() *Survey {
 			next.Topics[i] = TopicSurvey{t, v.StoredCount(t)}
 		}
 	}
+
 	isStale := func(r Reading) bool {
 		t := r.Topic
 		if topicVersion != last.topicVersion {
@@ -112,6 +115,7 @@ func (v *View) Survey() *Survey {
 			next.Groups[i] = GroupSurvey{g, v.readingsOf(g.Name)}
 		}
 	}
+
 	v.surveyor.last = next
 	return next
 }
@@ -229,6 +233,7 @@ func (v *View) findOpen(s *Survey, broadcasting map[string]string) openTopics {
 			drained[topic] = false
 		}
 	}
+
 	open := openTopics{isOpen: map[string]bool{}}
 	for _, t := range s.Topics {
 		if benchname.IsTopic(t.Name) {

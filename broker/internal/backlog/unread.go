@@ -51,6 +51,7 @@ func (v *View) eachUnread(t *state.Topic, r readers, w window, visit func(span))
 	if hasLight {
 		lightScanOf(v.state, t, w).eachUnread(visit)
 	}
+
 	if len(r.subscribed) > 0 || v.system[t.Name] {
 		return
 	}

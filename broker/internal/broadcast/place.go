@@ -91,6 +91,7 @@ func (s *sweep) forgetAbsent() {
 			}
 		}
 	}
+
 	for _, all := range byGroup {
 		slices.SortFunc(all, func(a, b absence) int { return cmp.Compare(b.left, a.left) })
 		for _, a := range all[min(len(all), InstancesMax):] {

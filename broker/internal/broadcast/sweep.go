@@ -43,6 +43,7 @@ func (o *Roster) Lead(ctx context.Context) {
 		if s.propose(ctx) {
 			o.forgetRemoved(began)
 		}
+
 		for group, byTopic := range s.readers {
 			for topic, readers := range byTopic {
 				if t := o.State.Topic(topic); t != nil && (topic != message.RetryTopic(group) || len(readers) > 0) {
@@ -51,6 +52,7 @@ func (o *Roster) Lead(ctx context.Context) {
 			}
 		}
 		s.propose(ctx)
+
 		if len(s.readers) == 0 {
 			return wait.UntilTick(time.Now(), idleInterval)
 		}
@@ -140,6 +142,7 @@ func (s *sweep) follow(group string, t *state.Topic, readers []string) {
 			resets = append(resets, c)
 		}
 	}
+
 	switch hasFloor := s.State.Subscribed(state.BroadcastFloor(group), t.Name); {
 	case len(resets) > 0:
 		s.passOn(resets, readers)
@@ -156,6 +159,7 @@ func (s *sweep) follow(group string, t *state.Topic, readers []string) {
 			s.add(state.AppendStartOffsets(nil, []state.OffsetCommit{c}))
 		}
 	}
+
 	for _, c := range own {
 		slowest := endOf(c)
 		for _, name := range readers {

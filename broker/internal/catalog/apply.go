@@ -34,6 +34,7 @@ func (s *session) apply(from state.CatalogPosition, fetched *catalogserver.Respo
 	if to == from && !fetched.Complete {
 		return nil
 	}
+
 	u := s.newUpdate()
 	u.keepTopics = from.Lineage != to.Lineage || fetched.KeepTopics
 	if from.Revision == 0 && !s.Joining() { // the catalog may have lost what an interrupted first sync has copied
@@ -46,6 +47,7 @@ func (s *session) apply(from state.CatalogPosition, fetched *catalogserver.Respo
 		u.held = catalogserver.Index(s.deps.State.CatalogCopy().Records("")).Get
 		from.Epoch, from.Lineage, from.Revision = to.Epoch, to.Lineage, 0
 	}
+
 	rest := u.differences(fetched)
 	for p := from; ; p.Version++ {
 		var batch []*state.CatalogRecord
@@ -61,6 +63,7 @@ func (s *session) apply(from state.CatalogPosition, fetched *catalogserver.Respo
 		} else if u.held(catalogserver.TargetKey) != nil {
 			batch = append(slices.Clip(batch), &state.CatalogRecord{CatalogKey: catalogserver.TargetKey})
 		}
+
 		entry := append(state.AppendSyncCatalog(nil, p, batch, uint16(span.count)), span.bytes...)
 		results, err := rpc.ProposeAndWait(s.ctx, s.deps.Proposer.ProposeReserved, entry, 1+span.count)
 		if err != nil {
@@ -71,6 +74,7 @@ func (s *session) apply(from state.CatalogPosition, fetched *catalogserver.Respo
 				return fmt.Errorf("revision %d of the catalog was not applied: %w", to.Revision, rpc.ResultError(r))
 			}
 		}
+
 		if slices.ContainsFunc(batch, func(rec *state.CatalogRecord) bool {
 			isUnsubscribe := rec.Kind == catalogserver.KindSubscription && rec.Value == ""
 			isOwnFilters := rec.Kind == catalogserver.KindFilters && rec.Scope == s.deps.Config.Name
@@ -196,6 +200,7 @@ func (u *update) commands(records []*state.CatalogRecord) (commandList, error) {
 			return head, fmt.Errorf("%s %s in the catalog does not decode: %w", rec.Kind, rec.Name, err)
 		}
 	}
+
 	if len(texts) > 0 {
 		head.add(state.AppendPutAccess(nil, u.state.Access().Version, texts))
 	}
@@ -282,6 +287,7 @@ func (u *update) topic(l *commandList, rec *state.CatalogRecord) error {
 	if deleted {
 		l.add(state.AppendDeleteTopic(nil, rec.Name))
 	}
+
 	if rec.Value == "" {
 		return nil
 	}
@@ -297,6 +303,7 @@ func (u *update) topic(l *commandList, rec *state.CatalogRecord) error {
 			return nil
 		}
 	}
+
 	t.Attributes = topicattr.With(t.Attributes, topicattr.AttributeUnplaced, "")
 	l.add(state.AppendPutTopic(nil, unmarked(t), ifAbsent))
 	return nil

@@ -183,6 +183,7 @@ func (change *Change) request(brokerGroup string) *catalogserver.Request {
 	if change.special != nil {
 		return change.special
 	}
+
 	req := &catalogserver.Request{
 		Op:                  catalogserver.OpChange,
 		DeleteSubscriptions: change.DeleteGroup,
@@ -201,6 +202,7 @@ func (change *Change) request(brokerGroup string) *catalogserver.Request {
 	for name, text := range change.access {
 		add(accessRecord(name, text))
 	}
+
 	if change.Everywhere {
 		req.DeleteTopic = change.DeleteTopic
 	} else if change.DeleteTopic != "" {
@@ -234,6 +236,7 @@ func (s *session) submit(ctx context.Context, r *rpc.Request, change *Change) {
 		}
 		return
 	}
+
 	var ext protocol.Fields
 	if change.access != nil && len(resp.Groups) > 0 {
 		ext = ext.Set(admin.FieldCatalogGroups, strings.Join(resp.Groups, ","))
@@ -279,6 +282,7 @@ func (s *session) write(ctx context.Context, change *Change) (*catalogserver.Res
 		defer s.endTurn()
 		sync = s.catchUp
 	}
+
 	req, err := s.begin(change)
 	if err != nil {
 		return nil, err
@@ -289,10 +293,12 @@ func (s *session) write(ctx context.Context, change *Change) (*catalogserver.Res
 		}
 		return &catalogserver.Response{}, err
 	}
+
 	resp, err := s.request(ctx, req)
 	if err != nil {
 		return nil, &catalogserver.Error{Failure: catalogserver.FailureOf(err), Remark: err.Error()}
 	}
+
 	if err = sync(ctx); err == nil && change.Cleanup != nil {
 		err = s.cleanUp(change)
 	}

@@ -92,6 +92,7 @@ func (s *session) report(t *state.Topic, selector topicattr.Selector) {
 		}
 		return s.catchUp(s.ctx)
 	}
+
 	for ; s.ctx.Err() == nil; s.pause(retryMax) {
 		if s.failure.Load() != nil {
 			continue
@@ -100,6 +101,7 @@ func (s *session) report(t *state.Topic, selector topicattr.Selector) {
 			break
 		}
 	}
+
 	if now := s.deps.State.Topic(t.Name); now == nil || *now.Described() != *t.Described() {
 		s.reports.Delete(t.ID)
 	} else {

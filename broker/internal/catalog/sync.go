@@ -203,6 +203,7 @@ func (s *session) reportSubscriptions(ctx context.Context, from state.CatalogPos
 	if !s.subscriptions.Swap(false) {
 		return nil
 	}
+
 	req := &catalogserver.Request{Op: catalogserver.OpChange, Epoch: from.Epoch, Revision: from.Revision}
 	groups, _ := s.deps.State.Groups()
 	for _, g := range groups {
@@ -221,6 +222,7 @@ func (s *session) reportSubscriptions(ctx context.Context, from state.CatalogPos
 	if catalogserver.ClusterIn(s.deps.State.CatalogCopy()).ID != "" {
 		req.Records = append(req.Records, catalogserver.ChangedFilters(s.deps.State, s.deps.Config.Name)...)
 	}
+
 	if len(req.Records) == 0 {
 		return nil
 	}

@@ -42,6 +42,7 @@ func (c *Client) Call(ctx context.Context, req *Request) (*Response, error) {
 		queue = slices.Concat([]string{c.first}, queue)
 	}
 	c.mu.Unlock()
+
 	var tried, failures []string
 	for len(queue) > 0 && ctx.Err() == nil {
 		addr := queue[0]
@@ -50,6 +51,7 @@ func (c *Client) Call(ctx context.Context, req *Request) (*Response, error) {
 			continue
 		}
 		tried = append(tried, addr)
+
 		resp, sent, err := c.exchange(ctx, addr, req)
 		switch {
 		case err != nil:
@@ -67,6 +69,7 @@ func (c *Client) Call(ctx context.Context, req *Request) (*Response, error) {
 			return nil, &Error{Unknown, fmt.Sprintf("the catalog in broker group %s did not answer, and may have stored the change: %v", c.group, err)}
 		}
 	}
+
 	if len(failures) == 0 {
 		failures = []string{"no member was asked in time"}
 	}

@@ -63,11 +63,13 @@ func lostChanges(catalog, copied *offer) (changes []*state.CatalogRecord) {
 			merged[stampKey(k)] = encode(stampKey(k), theirs.stamp)
 		}
 	}
+
 	if retired := append(retiredIn(catalog), retiredIn(copied)...); len(retired) > 0 { // a retirement is final
 		slices.Sort(retired)
 		merged[retiredKey] = &state.CatalogRecord{CatalogKey: retiredKey, Value: strings.Join(slices.Compact(retired), ",")}
 	}
 	m.keepSuperUsers(merged)
+
 	for k, rec := range merged {
 		if rec.Value != cmp.Or(catalog.Get(k), tombstone(k)).Value {
 			changes = append(changes, rec)

@@ -118,6 +118,7 @@ func (s placements) planResize(op, old *placement.Operation) ([]*state.CatalogRe
 			return nil, invalid("broker group %.64s does not follow the cluster catalog", group)
 		}
 	}
+
 	fixed, resize := s.newestPlacement(op.Topic)
 	if resize != nil && !old.InProgress() {
 		old = orphan(op.Topic, resize)
@@ -132,6 +133,7 @@ func (s placements) planResize(op, old *placement.Operation) ([]*state.CatalogRe
 	case op.Begun:
 		op.Outcome = placement.Cancelled
 	}
+
 	if old != nil || len(s.state.Catalog().Records(KindOperation)) < resizesMax {
 		return recordsOf(op), nil
 	}

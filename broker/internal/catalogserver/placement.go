@@ -154,6 +154,7 @@ func (s placements) planPlacement(req *Request) (records []*state.CatalogRecord,
 		return nil, err
 	}
 	p := req.Placement
+
 	held, version := s.topicRecords(p.Topic.Name), int64(0)
 	p.hashed = p.hashed && p.Layout != "" && p.Resize == nil && p.Topic.Queues() == 0
 	for _, rec := range held {
@@ -162,6 +163,7 @@ func (s placements) planPlacement(req *Request) (records []*state.CatalogRecord,
 	if version != p.Expected {
 		return nil, ErrPlacementChanged
 	}
+
 	if err := p.checkSelector(); err != nil {
 		return nil, err
 	}
@@ -175,6 +177,7 @@ func (s placements) planPlacement(req *Request) (records []*state.CatalogRecord,
 			return nil, invalid("broker group %s has topic %s too, and must be up", group, p.Topic.Name)
 		}
 	}
+
 	for _, group := range slices.Sorted(maps.Keys(p.Groups)) {
 		if s.stateOf(group) == placement.Retired {
 			continue
@@ -324,11 +327,13 @@ func (s placements) planState(req *Request) ([]*state.CatalogRecord, error) {
 			}
 		}
 	}
+
 	setting := &state.CatalogRecord{CatalogKey: retirementKey(group), Value: change.To}
 	records := []*state.CatalogRecord{membershipIn(group, change.To), setting}
 	if change.To != placement.Retired {
 		return records, nil
 	}
+
 	setting.Value = placement.Closed // only the list says Retired, so a backup that is restored under another name can be read
 	list := strings.Join(append(s.retiredGroups(), group), ",")
 	if len(list) > retiredBytesMax {

@@ -137,6 +137,7 @@ func (s *Server) Resume(h Holder) (*Response, error) {
 	if p := s.state.Catalog().Position(); p.Epoch != "" && p.Epoch == req.Epoch { // it is at least as new as the copy
 		req.Revision, req.Copy = p.Revision, append(s.state.Catalog().Records(""), ownerRecord(s.group))
 	}
+
 	own := offerIn(req)
 	base, err := s.collection.result(&h, own)
 	if err != nil {
@@ -149,6 +150,7 @@ func (s *Server) Resume(h Holder) (*Response, error) {
 		}
 		req.Records = append(req.Records, first...)
 	}
+
 	p := s.state.Catalog().Position()
 	p.Epoch, p.Lineage = rand.Text(), s.node.Lineage()
 	var rest, batch []*state.CatalogRecord
@@ -158,6 +160,7 @@ func (s *Server) Resume(h Holder) (*Response, error) {
 			return nil, err
 		}
 	}
+
 	s.branch = s.point().Head().ID
 	if err := s.admit(req, own); err != nil {
 		return nil, err
@@ -177,6 +180,7 @@ func seed(h *Holder, base *offer, epoch string) (_ []*state.CatalogRecord, revis
 		history.Founded = time.Now().UnixMilli()
 		added = slices.DeleteFunc(slices.Clone(req.Records), func(rec *state.CatalogRecord) bool { return rec.Scope != "" })
 	}
+
 	revision = base.revision + 1
 	for k, rec := range records {
 		revision = max(revision, rec.Revision+1) // a sync may have been interrupted
@@ -187,6 +191,7 @@ func seed(h *Holder, base *offer, epoch string) (_ []*state.CatalogRecord, revis
 			delete(records, k)
 		}
 	}
+
 	if req.Detached {
 		cluster, history.Copied = identity.Cluster{CopyOf: cluster.ID}, true
 	}

@@ -104,6 +104,7 @@ func (s *Server) Call(ctx context.Context, req *Request) (*Response, error) {
 		return nil, err
 	}
 	s.upgraded.Store(req.Group, req.Full)
+
 	switch req.Op {
 	case OpFirstUse:
 		return s.write(ctx, req, s.planFirstUse)

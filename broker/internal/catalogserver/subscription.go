@@ -78,6 +78,7 @@ func planSubscriptions(s *Server, req *Request) (records []*state.CatalogRecord)
 		}
 		records = append(records, rec)
 	}
+
 	if deletedTopic == "" && req.DeleteSubscriptions == "" {
 		return withoutOldestEnds(catalog.Records, records)
 	}

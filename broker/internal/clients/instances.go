@@ -193,6 +193,7 @@ func (c Consumers) Puller(group, topic string, from Origin, version int64) Pulle
 	if g == nil {
 		return Puller{}
 	}
+
 	p := Puller{
 		GroupSubscription: GroupSubscription{g.described, g.broadcasts(), g.subscriptions[topic]},
 		Variants:          g.variantsOf(topic),
@@ -210,6 +211,7 @@ func (c Consumers) Puller(group, topic string, from Origin, version int64) Pulle
 			return p
 		}
 	}
+
 	if len(p.Variants) > 1 {
 		own := g.withVersion(topic, from.Client.Addr(), version)
 		p.Ambiguous = own == nil

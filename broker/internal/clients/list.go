@@ -34,6 +34,7 @@ func (c *Registry) List(group string) []Info {
 		if ch == nil {
 			continue
 		}
+
 		one := byID[ch.ClientID]
 		if one == nil {
 			one = &Info{
@@ -44,6 +45,7 @@ func (c *Registry) List(group string) []Info {
 			}
 			byID[ch.ClientID] = one
 		}
+
 		if one.User == "" && ch.Account != nil {
 			one.User = ch.Account.Name
 		}
@@ -55,6 +57,7 @@ func (c *Registry) List(group string) []Info {
 		one.Producers = union(one.Producers, of.producers)
 		one.Consumers = union(one.Consumers, of.consumers)
 	}
+
 	all := make([]Info, 0, len(byID))
 	for _, id := range slices.Sorted(maps.Keys(byID)) {
 		all = append(all, *byID[id])

@@ -38,6 +38,7 @@ func (c *Registry) Report(conn uint64) *remoting.Command {
 	if ch == nil {
 		return req
 	}
+
 	data := protocol.HeartbeatData{ClientID: ch.ClientID}
 	for _, group := range c.groups[conn].producers {
 		data.ProducerDataSet = append(data.ProducerDataSet, protocol.ProducerData{GroupName: group})
@@ -55,6 +56,7 @@ func (c *Registry) Report(conn uint64) *remoting.Command {
 		}
 		data.ConsumerDataSet = append(data.ConsumerDataSet, consumer)
 	}
+
 	req.Ext = append(req.Ext, protocol.Field{Key: transportKey, Value: strconv.Itoa(int(ch.Transport))})
 	if ch.IsFull {
 		req.Ext = append(req.Ext, protocol.Field{Key: protocol.FieldFull, Value: "true"})
@@ -144,6 +146,7 @@ func (c *Registry) ApplyReport(stream *remoting.Conn, peerConnID uint64, addr ne
 		c.mu.Unlock()
 		c.send(notices)
 	}()
+
 	conn := c.remote[key]
 	if conn == nil {
 		if stream.Closed() {
@@ -153,6 +156,7 @@ func (c *Registry) ApplyReport(stream *remoting.Conn, peerConnID uint64, addr ne
 		c.remote[key] = conn
 	}
 	ch.Conn = conn
+
 	var producers, consumers nameSet
 	for i := range data.ProducerDataSet {
 		producers.add(data.ProducerDataSet[i].GroupName)
@@ -165,6 +169,7 @@ func (c *Registry) ApplyReport(stream *remoting.Conn, peerConnID uint64, addr ne
 			notices = append(notices, c.noticeLocked(d.GroupName))
 		}
 	}
+
 	of := c.groupsLocked(conn.id)
 	for _, group := range slices.Clone(of.producers) {
 		if !producers.has(group) {
@@ -176,6 +181,7 @@ func (c *Registry) ApplyReport(stream *remoting.Conn, peerConnID uint64, addr ne
 			notices = append(notices, c.leaveConsumersLocked(conn.id, group)...)
 		}
 	}
+
 	c.setAccountLocked(conn.id, ch.Account)
 	if of.isEmpty() {
 		delete(c.groups, conn.id)

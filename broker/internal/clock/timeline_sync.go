@@ -64,6 +64,7 @@ func (t *Timeline) Merge(response protocol.Fields) {
 	if err != nil {
 		return
 	}
+
 	now := t.Now()
 	var marks []mark
 	for _, word := range words[1:] {
@@ -76,6 +77,7 @@ func (t *Timeline) Merge(response protocol.Fields) {
 		}
 		marks = append(marks, mark{stamp, now - age})
 	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.marks) == 0 || first < t.first {

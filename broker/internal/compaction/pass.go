@@ -40,6 +40,7 @@ func (c *Compactor) PassCosts(boundaries []state.Boundary) (copyBytes, snapshotG
 		_, next[k], _ = table.Bounds(k)
 		keysLeft[k.Topic] = SurvivorsMax
 	}
+
 	known, began := c.sizes, time.Now()
 	c.sizes = map[uncompacted]int64{}
 	for i, b := range boundaries {
@@ -51,6 +52,7 @@ func (c *Compactor) PassCosts(boundaries []state.Boundary) (copyBytes, snapshotG
 				keysLeft[k.Topic] = max(keysLeft[k.Topic]-count, 0)
 			}
 		}
+
 		size, ok := known[part]
 		if !ok {
 			if time.Since(began) > countTimeMax {
@@ -64,6 +66,7 @@ func (c *Compactor) PassCosts(boundaries []state.Boundary) (copyBytes, snapshotG
 				size += n
 			}
 		}
+
 		c.sizes[part] = size
 		copyBytes[i], snapshotGrowth = copyBytes[i]+size, append(snapshotGrowth, keys*snapshotBytesPerKey)
 	}

@@ -119,6 +119,7 @@ func (c *Compactor) copyLast(b *batch, k consumequeue.Key, w *window) (err error
 		horizon = m.Ordinal + 1
 		return err == nil
 	}
+
 	for left := slices.Sorted(maps.Values(w.last)); len(left) > 0; {
 		run := 1
 		for run < len(left) && left[run] == left[0]+offset.Queue(run) {

@@ -94,6 +94,7 @@ func (w *writer) round(ctx context.Context, a *state.Archive) error {
 			return err
 		}
 	}
+
 	if w.uploaded < w.point && !w.canContinue(a, status.FirstIndex) {
 		w.uploaded, w.starts = w.point, true
 	}
@@ -101,6 +102,7 @@ func (w *writer) round(ctx context.Context, a *state.Archive) error {
 	if waitsForArchive || through <= a.Boundary {
 		return nil
 	}
+
 	for w.uploaded < through {
 		if err := w.putChunk(ctx, through); err != nil {
 			return err
@@ -147,6 +149,7 @@ func (w *writer) list(ctx context.Context) error {
 	if err := w.history.PutPointer(ctx, w.deps.Group); err != nil {
 		return err
 	}
+
 	l, err := w.history.List(ctx)
 	if err != nil {
 		return err
@@ -158,6 +161,7 @@ func (w *writer) list(ctx context.Context) error {
 	if len(damage.Objects) > 0 {
 		w.deps.Logger.Warn("backup is damaged; uploading it again", "objects", len(damage.Objects), "first", damage.Objects[0])
 	}
+
 	w.uploaded = l.ChainAfter(w.point).Last
 	w.starts = w.uploaded == w.point
 	if w.hasManifest = len(l.Snapshots) > 0 && !damage.Snapshot; w.hasManifest {

@@ -63,6 +63,7 @@ func (d *Dispatcher) resolveViews(ctx context.Context, config *settings.Config, 
 	if known == nil { // warn only the first time
 		log = d.logger.Warn
 	}
+
 	networks := map[netip.Prefix]rpc.HostMap{}
 	for _, n := range known {
 		networks[n.network] = maps.Clone(n.hosts)
@@ -87,6 +88,7 @@ func (d *Dispatcher) resolveViews(ctx context.Context, config *settings.Config, 
 			}
 		}
 	}
+
 	all := networkHosts{}
 	for prefix, hosts := range networks {
 		all = append(all, networkHost{prefix, hosts})

@@ -51,6 +51,7 @@ func (rec *Recorder) Audit(r *rpc.Request) {
 	if r.Rule.Class != protocol.Admin || r.Rule.NoEffect || r.Rule.AuditsItself {
 		return
 	}
+
 	changes, on := false, []string{}
 	r.Rule.Needs(r, func(resource access.Resource, actions access.Action) {
 		if actions&(access.Create|access.Update|access.Delete) == 0 {
@@ -64,6 +65,7 @@ func (rec *Recorder) Audit(r *rpc.Request) {
 	if !changes {
 		return
 	}
+
 	c := Change{
 		Request: cmp.Or(r.Rule.Name, strconv.Itoa(int(r.Code))),
 		On:      strings.Join(on, " "),
@@ -78,6 +80,7 @@ func (rec *Recorder) Audit(r *rpc.Request) {
 		c.With = "topic=" + topic
 	}
 	c.By = r.Account.UserName()
+
 	r.OnEffect = func(partial string) {
 		c.With = strings.TrimSpace(partial + " " + c.With)
 		rec.RecordChange(c)

@@ -33,6 +33,7 @@ func History(all []*state.Event) []state.Event {
 	for _, e := range all {
 		c.index(e)
 	}
+
 	completed := make([]state.Event, 0, len(all))
 	for _, e := range all {
 		full := *e
@@ -43,6 +44,7 @@ func History(all []*state.Event) []state.Event {
 		c.complete(e, &full)
 		completed = append(completed, full)
 	}
+
 	shown := completed[:0]
 	for i, e := range all {
 		if !c.hidden[e] {

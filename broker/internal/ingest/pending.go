@@ -241,6 +241,7 @@ func (p *Pending) EndAndWait(ctx context.Context, all []Replacement) (notStored 
 			inFlight, rest = append(inFlight, e), rest[n:]
 		}
 	}
+
 	for _, e := range inFlight {
 		select {
 		case <-ctx.Done():

@@ -154,6 +154,7 @@ func (p *Pending) findArchivedDue(hash uint32, due int64) (found []offset.Physic
 	if len(p.State.OpenWaits(nil, p.Kind, bounds.Min, end, 1)) == 0 {
 		return nil, nil
 	}
+
 	tolerance := int64(dueTolerance / time.Second)
 	candidates, complete := p.DueTimes.Between(due/1000-tolerance, due/1000+tolerance, end)
 	wanted, intervals := map[offset.Physical]bool{}, map[int]bool{}
@@ -163,6 +164,7 @@ func (p *Pending) findArchivedDue(hash uint32, due int64) (found []offset.Physic
 			wanted[c.Position], intervals[i] = true, true
 		}
 	}
+
 	var failures []error // all misses are fetched together
 	for i := range intervals {
 		in := archive.Intervals[i]

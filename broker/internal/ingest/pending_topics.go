@@ -30,9 +30,11 @@ func (c *TopicCounter) Count() map[string]int64 {
 	if !ok {
 		return nil
 	}
+
 	c.mu.Lock()
 	before := c.topics
 	c.mu.Unlock()
+
 	bounds := p.State.Range(k)
 	rest := p.State.WaitCount(p.Kind, bounds.Max)
 	counts, topics, reads, bytes := map[string]int64{}, map[offset.Queue]string{}, 0, 0
@@ -56,6 +58,7 @@ func (c *TopicCounter) Count() map[string]int64 {
 	if rest > 0 {
 		counts[""] += rest
 	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.topics = topics

@@ -84,6 +84,7 @@ func (m *Manager) Ack(r *rpc.Request, resolve Resolver) error {
 	if err != nil {
 		return err
 	}
+
 	p, applied := target.popped(), target.Applied
 	done := rpc.OutcomeFunc(func(o raftlog.Outcome) {
 		defer r.Recover()
@@ -99,6 +100,7 @@ func (m *Manager) Ack(r *rpc.Request, resolve Resolver) error {
 			r.Succeed(nil, nil)
 		}
 	})
+
 	switch {
 	case !h.DeadLetter || m.isSettled(p):
 		return m.ChargedTo(r).ProposeReserved(p.settle(false), 1, done)
@@ -107,6 +109,7 @@ func (m *Manager) Ack(r *rpc.Request, resolve Resolver) error {
 	case m.State.Topic(message.DLQTopic(h.ConsumerGroup)) == nil:
 		return m.Topics.CreateDeadLetterFor(r, h.ConsumerGroup)
 	}
+
 	letter := p
 	letter.Deliveries, _ = p.queue.lookup(m.State, p.Message)
 	return m.move(m.ChargedTo(r), r.Messages(m.State), letter, done)
@@ -131,6 +134,7 @@ func (m *Manager) Change(r *rpc.Request, resolve Resolver) error {
 	if err != nil {
 		return err
 	}
+
 	var commands []byte
 	p, lasts, token, count := target.popped(), Duration(h.InvisibleTime), int64(0), 1
 	switch {
@@ -148,6 +152,7 @@ func (m *Manager) Change(r *rpc.Request, resolve Resolver) error {
 	if holderDied {
 		h.Suspend = m.deaths.including(p).count <= freeDeaths
 	}
+
 	next := protocol.ChangeInvisibleTimeResponseHeader{
 		PopTime:       max(token, p.Fence),
 		InvisibleTime: h.InvisibleTime,

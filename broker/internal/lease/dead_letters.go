@@ -178,6 +178,7 @@ func (m *Manager) move(payer rpc.Payer, messages state.MessageReader, p Popped, 
 		m.Logger.Error("dead letter lost: the message cannot be read, and no other member has a copy",
 			"group", q.ConsumerGroup(), "topic", q.Topic, "queueId", q.Queue, "queueOffset", int64(p.Message), "error", err)
 	}
+
 	target := m.State.Topic(message.DLQTopic(q.ConsumerGroup()))
 	switch {
 	case err != nil && !lost:
@@ -187,6 +188,7 @@ func (m *Manager) move(payer rpc.Payer, messages state.MessageReader, p Popped, 
 	case target == nil:
 		return rpc.Refuse(rpc.ErrUnavailable, "the dead-letter topic of consumer group %s has just been deleted, try again", q.ConsumerGroup())
 	}
+
 	copied, _, err := message.DecodeStored(stored)
 	if err != nil {
 		return err
@@ -199,6 +201,7 @@ func (m *Manager) move(payer rpc.Payer, messages state.MessageReader, p Popped, 
 	ingest.ToDeadLetter(&copied, target, m.Host(), p.Deliveries)
 	letter := ingest.NewRecord(target, copied)
 	letter.Command = p.settle(true)
+
 	moved := m.Metrics.RocketMQ.DeadLetters(m.State.Topic(msginfo.OriginTopic(&copied)), strings.TrimPrefix(target.Name, message.DLQPrefix))
 	return m.Writer.PutCopyFor(payer, letter, rpc.OutcomeFunc(func(o raftlog.Outcome) {
 		if o.Err == nil && o.Results[0].Code == state.OK {

@@ -67,6 +67,7 @@ func (d OnDemand) apply(command *layout.Command) (l *layout.Layout, store bool, 
 			return nil, false, err
 		}
 	}
+
 	l, unverified := currentLayout(d.Stored, &own)
 	switch {
 	case !d.Observed.HasHeardAll(l) && (command.IsZero() || d.Stored == nil):
@@ -82,6 +83,7 @@ func (d OnDemand) apply(command *layout.Command) (l *layout.Layout, store bool, 
 		}
 		l = d.Stored // without what the cluster file adds, which is not verified
 	}
+
 	next, err := layout.Apply(l, command, d.Observed)
 	l = cmp.Or(next, l)
 	if d.Stored == nil {

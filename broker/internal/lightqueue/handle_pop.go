@@ -197,6 +197,7 @@ func (h *popHandler) poll(ctx context.Context, p *pop, w *watch) error {
 		case pause == atOnce:
 			continue
 		}
+
 		p.r.ReleaseReply()
 		if left <= 0 {
 			break
@@ -205,6 +206,7 @@ func (h *popHandler) poll(ctx context.Context, p *pop, w *watch) error {
 			p.respondEmpty(protocol.PollingFull, "too many pops are waiting")
 			return nil
 		}
+
 		select {
 		case <-changed:
 		case <-time.After(min(pause, left)):
@@ -297,6 +299,7 @@ func (h *popHandler) lease(messages state.MessageReader, p *pop, now int64) (pau
 	if !admitted {
 		return answered, nil
 	}
+
 	take, batch, waitsForOthers, err := h.plan(messages, p, state.LightPop{
 		LightRead: state.LightRead{
 			Queue:    p.queue.Name,
@@ -314,6 +317,7 @@ func (h *popHandler) lease(messages state.MessageReader, p *pop, now int64) (pau
 		bytes += len(m.Stored)
 	}
 	grant.Settle(len(batch.Messages), bytes)
+
 	switch {
 	case !p.queue.IsParentOf(&batch):
 		return atOnce, nil
@@ -328,6 +332,7 @@ func (h *popHandler) lease(messages state.MessageReader, p *pop, now int64) (pau
 	case take.IsEmpty():
 		return untilChange, err
 	}
+
 	h.Leases.NoteConsumer(p.r, p.group, p.queue.Topic.ID)
 	take.Fence, take.Lease = max(take.Fence, h.Now().UnixMilli()), lease.Duration(p.header.InvisibleTime)
 	results, err := rpc.ProposeAndWait(p.term, h.ChargedTo(p.r).ProposeReserved, light.AppendTake(nil, &take), 1)
@@ -384,6 +389,7 @@ func (h *popHandler) respond(p *pop, fence int64, batch *state.LightBatch, lease
 		Mark:          protocol.MarkTopic,
 		BrokerName:    h.settings.Config().Name,
 	}
+
 	var body []byte
 	var delivered []int64
 	for i, read := range batch.Messages {
@@ -400,6 +406,7 @@ func (h *popHandler) respond(p *pop, fence int64, batch *state.LightBatch, lease
 			header.AddOrderCount(protocol.MarkTopic, 0, int64(read.Offset), earlier)
 		}
 	}
+
 	header.AddQueue(protocol.MarkTopic, 0, delivered)
 	h.RecordDelivery(p.r, &p.queue, p.group.Name, len(delivered), len(body))
 	p.r.Respond(protocol.Success, protocol.PullFound, header.AppendFields(nil), body)

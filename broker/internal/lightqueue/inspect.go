@@ -67,6 +67,7 @@ func (s *Queues) Describe(req lightadmin.Request, visible func(group string) boo
 	if !found {
 		return d, false
 	}
+
 	d = lightadmin.Details{Queue: s.summary(q), Consumers: []lightadmin.Consumer{}, Subscribers: []lightadmin.Subscriber{}}
 	for after := req.After; len(d.Consumers) <= req.Limit; {
 		batch := view.Consumers(q.Name, after, req.Limit+1)
@@ -83,6 +84,7 @@ func (s *Queues) Describe(req lightadmin.Request, visible func(group string) boo
 	if d.LiteTopic != "" && d.Parent != "" {
 		s.addLiteGroups(&d, req.After, visible)
 	}
+
 	// A lite group that has an offset was added twice.
 	slices.SortStableFunc(d.Consumers, func(a, b lightadmin.Consumer) int { return cmp.Compare(a.Group, b.Group) })
 	d.Consumers = slices.CompactFunc(d.Consumers, func(a, b lightadmin.Consumer) bool { return a.Group == b.Group })

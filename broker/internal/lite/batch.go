@@ -135,11 +135,13 @@ func (b *batch) propose() {
 		b.poll.rpc.Fail(err)
 		return
 	}
+
 	b.Leases.NoteConsumer(b.poll.rpc, b.poll.binding.group, b.poll.binding.parent.ID)
 	b.fence = b.Now().UnixMilli()
 	for i := range b.parts {
 		b.fence = max(b.fence, b.parts[i].take.Fence)
 	}
+
 	var commands []byte
 	count := 0
 	for i := range b.parts {
@@ -155,6 +157,7 @@ func (b *batch) propose() {
 			}), count+1
 		}
 	}
+
 	if err := b.ChargedTo(b.poll.rpc).ProposeReserved(commands, count, b); err != nil {
 		b.poll.leave()
 		b.Gate.RetryOrFail(b.poll.rpc, err)
@@ -180,6 +183,7 @@ func (b *batch) Done(o raftlog.Outcome) {
 		b.Gate.Park(p.rpc, o.Err) // if the leases were granted after all, the next leader recognizes the attempt id
 		return
 	}
+
 	var granted, unwanted []part
 	var failure error
 	for _, one := range b.parts {
@@ -195,6 +199,7 @@ func (b *batch) Done(o raftlog.Outcome) {
 			unwanted = append(unwanted, one)
 		}
 	}
+
 	if len(granted) > 0 {
 		failure = b.Auth.Reauthorize(p.rpc) // the messages may be newer than the last authorization
 	}
@@ -205,6 +210,7 @@ func (b *batch) Done(o raftlog.Outcome) {
 	for i := range unwanted {
 		lease.GiveBack(b.ChargedTo(p.rpc), &unwanted[i].take)
 	}
+
 	switch {
 	case closed:
 		p.leave()

@@ -57,6 +57,7 @@ func (h infoHandler) broker(r *rpc.Request) error {
 	if err != nil {
 		return err
 	}
+
 	queues := h.State.Light().Usage().Queues
 	info := protocol.BrokerLiteInfo{
 		StoreType:      "raftmq",
@@ -66,6 +67,7 @@ func (h infoHandler) broker(r *rpc.Request) error {
 		Groups:         map[string][]string{},
 		Expirations:    map[string]int{},
 	}
+
 	all, _ := h.State.Topics()
 	for _, t := range all {
 		if t.Kind().Is(topicattr.Lite) {
@@ -75,6 +77,7 @@ func (h infoHandler) broker(r *rpc.Request) error {
 	for parent, groups := range topics.LiteGroups(h.State) {
 		info.Groups[parent] = namesOf(groups)
 	}
+
 	h.State.ReadLiteSubscriptions(func(t *litesub.Table) { info.SubscriptionCount = t.Count() })
 	ix.locked(func() {
 		for _, g := range ix.groups {
@@ -157,6 +160,7 @@ func (h infoHandler) client(r *rpc.Request) error {
 	if err != nil {
 		return err
 	}
+
 	subscribed, evicted := subscriptionsOf(h.State, litesub.Client{Group: header.Group, ID: header.ClientID})
 	info := protocol.LiteClientInfo{
 		ParentTopic:    b.parent.Name,
@@ -167,6 +171,7 @@ func (h infoHandler) client(r *rpc.Request) error {
 	for _, name := range subscribed[:min(len(subscribed), int(max(header.MaxCount, 0)), listedMax)] {
 		info.LightQueues = append(info.LightQueues, b.queue(name))
 	}
+
 	ix.locked(func() {
 		if g := ix.groups[header.Group]; g != nil && g.sessions[header.ClientID] != nil {
 			s := g.sessions[header.ClientID]
@@ -213,6 +218,7 @@ func (h infoHandler) group(r *rpc.Request) error {
 	if err := h.Auth.May(r, rpc.TopicResource(b.parent.Name), access.Get); err != nil { // the names of lite topics belong to their parent
 		return err
 	}
+
 	empty := protocol.LiteGroupInfo{
 		Group:       b.group.Name,
 		ParentTopic: b.parent.Name,
@@ -231,6 +237,7 @@ func (h infoHandler) group(r *rpc.Request) error {
 		}
 		return r.SucceedWith(info)
 	}
+
 	// mqadmin adds up the lags from all broker names of the route, follower aliases included.
 	h.FanOuts.ServeOnce(r, header, func() { h.Workers.Serve(h.State, h.Gate, r, describe) }, func() { r.Succeed(nil, empty.Encode()) })
 	return nil

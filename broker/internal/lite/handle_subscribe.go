@@ -101,6 +101,7 @@ func (s *subscription) serve(ctx context.Context, r *rpc.Request) error {
 	if s.binding.group != nil && !ix.syncs.touch(s.client()) {
 		return raftlog.ErrBusy // its subscriptions are being ended; it is served after that
 	}
+
 	change := s.plan()
 	resets, err := s.resets(h.State.Blocking(ctx), change)
 	if err != nil {
@@ -109,6 +110,7 @@ func (s *subscription) serve(ctx context.Context, r *rpc.Request) error {
 	if err := s.takeShares(r, change, resets); err != nil {
 		return err
 	}
+
 	var commands []byte
 	count := min(len(resets), 1)
 	if !change.IsEmpty() {
@@ -121,6 +123,7 @@ func (s *subscription) serve(ctx context.Context, r *rpc.Request) error {
 	if count == 0 {
 		return nil
 	}
+
 	results, err := rpc.ProposeAndWait(ctx, s.propose, commands, count)
 	if err != nil {
 		return err
@@ -184,6 +187,7 @@ func (s *subscription) validate(r *rpc.Request) error {
 	case s.OffsetOption != nil && s.Action != protocol.LitePartialAdd:
 		return rpc.Refuse(rpc.ErrBadParameter, "an offsetOption is possible only with PARTIAL_ADD")
 	}
+
 	if err := s.handler.checkClient(r, s.Group, s.ClientID); err != nil {
 		return err
 	}
@@ -196,6 +200,7 @@ func (s *subscription) validate(r *rpc.Request) error {
 	default:
 		s.binding = b
 	}
+
 	if s.binding.Wildcard || s.Action == protocol.LiteCompleteRemove {
 		s.LiteTopics = nil
 	}
@@ -251,6 +256,7 @@ func (s *subscription) resets(messages state.MessageReader, c *litesub.Change) (
 	if option.Type == protocol.LiteOffsetPolicy && option.Value == protocol.LitePolicyLast {
 		return nil, nil
 	}
+
 	for _, name := range names {
 		q, exists := st.Light().Queue(s.binding.queue(name))
 		if !exists { // every option means its first message, and a commit would create it

@@ -193,6 +193,7 @@ func (p *poll) parkLocked() *emptyResponse {
 		ix.scheduleLocked(p)
 		return nil
 	}
+
 	resp := &emptyResponse{code: protocol.PollingTimeout}
 	ready := p.group.nextReady(s) != nil
 	if p.notify {
@@ -200,6 +201,7 @@ func (p *poll) parkLocked() *emptyResponse {
 	} else {
 		resp.lost = p.lostLocked()
 	}
+
 	left := time.Until(p.deadline)
 	switch {
 	case p.successor != nil || resp.hasMessage || resp.lost != "":
@@ -217,6 +219,7 @@ func (p *poll) parkLocked() *emptyResponse {
 	default:
 		p.parkedIn = &s.inbox.pops
 	}
+
 	ix.parked++
 	p.element, p.timer = p.parkedIn.PushBack(p), time.AfterFunc(left, p.expire)
 	return nil

@@ -58,6 +58,7 @@ func describeLag(info *protocol.LiteGroupInfo, s *state.State, messages state.Me
 		longest.add(l)
 		oldest[first[0].Queue].add(l)
 	}
+
 	describe := func(to []protocol.LiteLag, all []lagging) []protocol.LiteLag {
 		for _, l := range all {
 			stored, miss := storeTime(messages, l.queue, l.offset, -1)
@@ -73,6 +74,7 @@ func describeLag(info *protocol.LiteGroupInfo, s *state.State, messages state.Me
 	for _, of := range oldest {
 		info.ByAge = describe(info.ByAge, of.kept)
 	}
+
 	info.ByAge = slices.DeleteFunc(info.ByAge, func(l protocol.LiteLag) bool { return l.Oldest < 0 })
 	slices.SortFunc(info.ByAge, func(a, b protocol.LiteLag) int {
 		return cmp.Or(cmp.Compare(a.Oldest, b.Oldest), cmp.Compare(a.LiteTopic, b.LiteTopic))

@@ -132,6 +132,7 @@ func (h *handler) serveCommand(r *rpc.Request) error {
 		respond(r, &layout.Status{CatalogGroup: h.deps.CatalogGroup})
 		return nil
 	}
+
 	c := h.enter()
 	if c == nil {
 		h.deps.Gate.Park(r, rpc.ErrNoLeader)
@@ -141,6 +142,7 @@ func (h *handler) serveCommand(r *rpc.Request) error {
 		defer c.requests.Done()
 		defer r.Recover()
 		status, err := c.execute(&command, r.Code == layout.CodeShow)
+
 		var notReady *layout.NotReadyError
 		var unstored *catalogserver.Error
 		switch {

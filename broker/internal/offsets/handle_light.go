@@ -76,6 +76,7 @@ func (h *lightOffsets) reset(r *rpc.Request) error {
 		return rpc.Refuse(rpc.ErrBadParameter, "consumer group %s has no offsets in the queues of topic %s. Reset all its lite topics or light queues "+
 			"by time, or one as queue 0 of the topic %%LMQ%%$%[2]s$NAME or %%LMQ%%NAME", header.Group, rpc.Truncate(header.Topic))
 	}
+
 	fanOut, first := h.FanOuts.JoinChange(r, header)
 	if done := h.FanOuts.Response(fanOut); !first && done != nil {
 		r.Succeed(nil, done)
@@ -152,6 +153,7 @@ func (h *lightOffsets) set(ctx context.Context, r *rpc.Request, payer rpc.Payer,
 		}
 		return LightResultError(results[0])
 	}
+
 	for p := range selected {
 		at, err := target(p)
 		_, c, started := h.State.Light().Consumer(p.Queue.Name, group)
@@ -166,6 +168,7 @@ func (h *lightOffsets) set(ctx context.Context, r *rpc.Request, payer rpc.Payer,
 				Parent: p.Queue.Parent,
 			})
 		}
+
 		row := state.GroupQueue{Group: group, Topic: p.Queue.Name}
 		if skips := h.State.Instances(row).Skips; skips.Count > 0 && at <= max(skips.First, h.State.LightRange(row.Topic).Min) {
 			replayed = append(replayed, state.AppendChangeInstances(nil, row, &instances.ForgetSkips{Count: skips.Count}, 0))
@@ -177,6 +180,7 @@ func (h *lightOffsets) set(ctx context.Context, r *rpc.Request, payer rpc.Payer,
 			return err
 		}
 	}
+
 	err := flush()
 	for i := 0; i < len(replayed) && err == nil; i++ {
 		_, err = rpc.ProposeAndWait(ctx, payer.ProposeReserved, replayed[i], 1)

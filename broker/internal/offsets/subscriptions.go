@@ -119,6 +119,7 @@ func (t *sweeps) addEnded(to *commands) {
 		unwanted[k] = cmp.Or(t.unwanted[k], time.Now())
 		return time.Since(unwanted[k]) >= abandonAfter
 	}
+
 	changes, revisions := t.State.ChangesSince(t.mark), make(map[string]uint64, len(t.revisions))
 	groups, version := t.State.Groups()
 	var pace wait.Pacer
@@ -131,18 +132,21 @@ func (t *sweeps) addEnded(to *commands) {
 		if version == t.groupVersion && !changes.Group(g.Name) && revision == t.revisions[g.Name] {
 			continue
 		}
+
 		var records []subscription.Record // read first: the consumers that they describe are then in usage, or gone
 		for _, topic := range t.State.KnownTopics(g.Name) {
 			if rec, _ := t.State.Subscription(g.Name, topic); !message.IsRetryTopic(topic) {
 				records = append(records, rec)
 			}
 		}
+
 		usage, complete := t.consumers.Usage(g.Name)
 		for _, rec := range records {
 			live, isLive := usage[rec.Topic]
 			if !complete || !isSettled(rec, live, revision != 0) {
 				revisions[g.Name] = unsettled
 			}
+
 			note := subscription.Record{Group: g.Name, Topic: rec.Topic, LastUsed: rec.LastUsed}
 			switch {
 			case !complete, rec.LastUsed < t.predecessor && time.Since(t.began) < reconnectTime:
@@ -165,6 +169,7 @@ func (t *sweeps) addEnded(to *commands) {
 			}
 		}
 	}
+
 	t.unwanted, t.mark, t.groupVersion, t.revisions = unwanted, changes.Until, version, revisions
 }
 

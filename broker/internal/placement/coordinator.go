@@ -115,6 +115,7 @@ func (t *term) reconcile(server *catalogserver.Server, operations []*placement.O
 		t.tasks[key] = stop
 		t.running.Go(func() { t.drive(ctx, server, cluster, op, j) })
 	}
+
 	for key, stop := range outdated {
 		stop()
 		delete(t.tasks, key)
@@ -124,6 +125,7 @@ func (t *term) reconcile(server *catalogserver.Server, operations []*placement.O
 		t.running.Wait()
 		t.client = nil
 	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.journals = journals

@@ -230,6 +230,7 @@ func validateChange(c *placement.Change) error {
 	case len(c.Groups) == 0 || len(c.Layout) > attributeBytesMax || len(resize) > attributeBytesMax:
 		return rpc.Refuse(rpc.ErrBadParameter, "the layout of a topic cannot have %d broker groups", len(c.Groups))
 	}
+
 	for group, q := range c.Groups {
 		if min(q.Read, q.Write) < 0 || max(q.Read, q.Write) > placement.GroupQueuesMax {
 			return rpc.Refuse(rpc.ErrBadParameter, "%d read and %d write queues, allowed are 0 to %d", q.Read, q.Write, placement.GroupQueuesMax)
@@ -238,6 +239,7 @@ func validateChange(c *placement.Change) error {
 			return rpc.Refuse(rpc.ErrBadParameter, "broker group %.64s has %d write queues, but %d in the layout", group, q.Write, fixed[group])
 		}
 	}
+
 	if rs := c.Resize; rs != nil {
 		if _, err := topicattr.ParseLayout(rs.Previous); err != nil ||
 			!slices.Contains([]string{placement.Pausing, placement.Switching, placement.Reverting}, rs.Phase) {

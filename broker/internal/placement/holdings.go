@@ -20,6 +20,7 @@ func (h *handler) holdings(r *rpc.Request) error {
 	if err := cmp.Or(r.RequireSuperUser("retire a broker group"), h.decode(r, &req)); err != nil {
 		return err
 	}
+
 	var result placement.Holdings
 	all, _ := h.State.Topics()
 	subscribers := h.Backlog.Subscribers()
@@ -41,6 +42,7 @@ func (h *handler) holdings(r *rpc.Request) error {
 		}
 	}
 	slices.SortFunc(result.Topics, func(a, b placement.HeldTopic) int { return cmp.Compare(a.Name, b.Name) })
+
 	report, err := h.Backlog.Check(context.Background(), h.State.NonBlocking(), loss.Query{Scope: loss.All})
 	if err != nil {
 		return err
@@ -53,6 +55,7 @@ func (h *handler) holdings(r *rpc.Request) error {
 			result.KeptFor = max(result.KeptFor, cmp.Or(item.Retention, math.MaxInt64))
 		}
 	}
+
 	result.Remaining = report.Truncated().Lines()
 	slices.Sort(result.Remaining[:min(len(result.Remaining), loss.ItemsMax)])
 	return reply(r, result)

@@ -44,6 +44,7 @@ func (a *ackHandler) resolveTarget(r *rpc.Request, group, topic, mark string, qu
 	if err != nil {
 		return target, err
 	}
+
 	if mark != protocol.MarkTopic {
 		topic = message.RetryTopic(g.Name)
 	}
@@ -54,11 +55,13 @@ func (a *ackHandler) resolveTarget(r *rpc.Request, group, topic, mark string, qu
 	if queueID < 0 || queueID >= t.ReadQueues {
 		return target, rpc.Refuse(rpc.ErrIllegalMessage, "queueId[%d] is illegal, topic:[%s] topicConfig.readQueueNums:[%d]", queueID, topic, t.ReadQueues)
 	}
+
 	target = ackTarget{queue: a.queueTable.getOrCreate(reader, t, queueID, mark), deliveries: deliveries}
 	bounds := a.State.Range(target.queue.key)
 	if slices.ContainsFunc(deliveries, func(d state.Delivery) bool { return d.Message < 0 || d.Message >= bounds.Max }) {
 		return target, rpc.Refuse(rpc.ErrNoMessage, "offset is illegal, key:%s@%d, store:[%d~%d]", topic, queueID, bounds.Min, bounds.Max)
 	}
+
 	target.queue.mu.Lock()
 	defer target.queue.mu.Unlock()
 	if target.queue.lanes != nil {
@@ -145,6 +148,7 @@ func (a *ackHandler) batchAck(r *rpc.Request) error {
 	if err := body.Decode(r.Body); err != nil {
 		return rpc.Refuse(rpc.ErrSystem, "request does not decode: %s", err)
 	}
+
 	var targets []ackTarget
 	total := 0
 	for i := range body.Acks {
@@ -165,6 +169,7 @@ func (a *ackHandler) batchAck(r *rpc.Request) error {
 	if total == 0 {
 		return rpc.Refuse(rpc.ErrNoMessage, "the request has no messages")
 	}
+
 	var commands []byte
 	for _, target := range targets {
 		commands = state.AppendSettleMessages(commands, target.queue.GroupQueue, target.deliveries, false)

@@ -236,6 +236,7 @@ func (k *filterKeeper) isNeeded(f topicFilter) bool {
 			grace = filterArrivalTime
 		}
 	}
+
 	now := k.groupTime()
 	k.mu.Lock()
 	u := k.uses[f]
@@ -245,6 +246,7 @@ func (k *filterKeeper) isNeeded(f topicFilter) bool {
 		k.ended[f] = time.Now()
 	}
 	k.mu.Unlock()
+
 	if isUnused {
 		k.departed.add(f, u.clients)
 	}

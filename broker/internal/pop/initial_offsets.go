@@ -89,6 +89,7 @@ func (h *handler) offsetCommand(req *request, q *queue) (command []byte, err err
 		Offset:     bounds.Min,
 		Generation: generation,
 	}
+
 	switch {
 	case state.ResetUntold(generation): // this pop delivers the offset reset to the consumer group
 		return state.AppendResetTold(nil, commit), nil
@@ -103,6 +104,7 @@ func (h *handler) offsetCommand(req *request, q *queue) (command []byte, err err
 	case ok:
 		return nil, nil
 	}
+
 	if commit.Offset, err = h.initialOffset(req, q, bounds); err != nil {
 		return nil, err
 	}

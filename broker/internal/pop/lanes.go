@@ -55,6 +55,7 @@ func (sc *scanner) lanesOf(q *queue) *laneIndex {
 		l.next, l.consumerOffset = max(l.next, floor), floor
 		return l
 	}
+
 	l = &laneIndex{
 		next:           floor,
 		consumerOffset: floor,
@@ -74,6 +75,7 @@ func (sc *scanner) lanesOf(q *queue) *laneIndex {
 		}
 		l.recordAttempt(lease.Attempt, lease.Lane)
 	}
+
 	q.lanes = l
 	return l
 }
@@ -150,12 +152,14 @@ func (sc *scanner) reserveOrdered(b *batch, q *queue, end offset.Queue, limit, p
 	if err != nil {
 		return nil, err
 	}
+
 	for _, lane := range l.attempts[b.attempt] {
 		candidates = sc.reserveLaneHead(b, q, lane, limit-len(candidates), true, candidates)
 	}
 	if len(candidates) > 0 {
 		return b.sortAndTrim(q, candidates), nil
 	}
+
 	skip := func(lease *state.Lease) bool {
 		offsets := l.byLane[l.laneOf(lease)]
 		isLaneHead := len(offsets) > 0 && offsets[0] == lease.Message
@@ -171,6 +175,7 @@ func (sc *scanner) reserveOrdered(b *batch, q *queue, end offset.Queue, limit, p
 		}
 		sc.pruneAttempts(q)
 	}
+
 	for len(candidates) < limit {
 		if l = q.lanes; len(l.unassigned) > 0 { // the index was rebuilt while the log was being read
 			b.incomplete = true
@@ -194,6 +199,7 @@ func (sc *scanner) reserveOrdered(b *batch, q *queue, end offset.Queue, limit, p
 			}
 			continue
 		}
+
 		lane := l.ready[0]
 		l.ready = l.ready[1:]
 		delete(l.isReady, lane)
@@ -228,6 +234,7 @@ func (sc *scanner) reserveLaneHead(b *batch, q *queue, lane uint32, limit int, o
 		case redelivers && status == state.Fresh:
 			return dst
 		}
+
 		redelivers = redelivers || status == state.Taken
 		prior := int32(lease.Deliveries)
 		if owned {

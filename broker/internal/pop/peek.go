@@ -91,6 +91,7 @@ func (h *handler) peek(r *rpc.Request) error {
 	if err := h.validate(req); err != nil {
 		return topics.RefuseMissingGroup(err)
 	}
+
 	b := &batch{request: req, messages: r.Messages(h.State), peek: true, remaining: int(in.MaxMsgNums)}
 	header := protocol.PopMessageResponseHeader{PopTime: h.Now().UnixMilli()}
 	queues := h.queuesToScan(req)
@@ -115,6 +116,7 @@ func (h *handler) peek(r *rpc.Request) error {
 		header.Rest += int64(bounds.Max - next)
 		header.AddQueue(req.receiptMark, req.Queue, offsetsOf(part.Messages))
 	}
+
 	if b.awaited > 0 {
 		r.ArchiveWait = nil // that wait ends when this call returns
 		r.AwaitReply(b.awaited, func() { h.Workers.Serve(h.State, h.Gate, r, func() error { return h.peek(r) }) })
@@ -157,6 +159,7 @@ func (h *handler) pollingInfo(r *rpc.Request) error {
 	if g == nil {
 		return rpc.Refuse(rpc.ErrNoGroup, "%s", protocol.RemarkNoSubscriptionGroup(header.ConsumerGroup))
 	}
+
 	wq := h.polls.waitQueueOf(groupTopic{g.Name, t.Name})
 	if wq == nil {
 		return raftlog.ErrNotLeader
@@ -169,6 +172,7 @@ func (h *handler) pollingInfo(r *rpc.Request) error {
 			count += len(waiting)
 		}
 	}
+
 	fields := (&protocol.PollingInfoResponseHeader{Polling: int32(count)}).AppendFields(nil)
 	if reader, err := broadcast.Reader(r, g); err == nil {
 		if joined := broadcast.PlaceOf(h.State, reader, t.Name).Joined; joined != 0 {

@@ -83,6 +83,7 @@ func (b *batch) rankRetryQueue(h *handler, q *queue) {
 	if floor, _, _ := h.State.ConsumerOffset(q.Group, q.Topic, q.Queue); end <= floor {
 		return
 	}
+
 	h.scanner.indexAhead(b, q, end)
 	probe := *b
 	probe.remaining = lease.MessagesMax
@@ -97,6 +98,7 @@ func (b *batch) rankRetryQueue(h *handler, q *queue) {
 		})
 	}
 	probe.release(q, candidates)
+
 	levels := topicattr.PriorityLevels(b.topic.ReadQueues, b.topic.WriteQueues)
 	if err != nil {
 		highest = levels

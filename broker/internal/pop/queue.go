@@ -57,6 +57,7 @@ func (h *handler) queuesToScan(req *request) []*queue {
 	wq := req.waitQueue
 	wq.mu.Lock()
 	defer wq.mu.Unlock()
+
 	req.hasPriorities = topics.HasPriorities(h.State, req.topic)
 	retry := h.State.Topic(message.RetryTopic(req.group.Name))
 	count, ids := int(req.topic.ReadQueues), [2]uint32{req.topic.ID}
@@ -67,6 +68,7 @@ func (h *handler) queuesToScan(req *request) []*queue {
 	if count == 0 {
 		return nil
 	}
+
 	if wq.topicIDs != ids || len(wq.queues) != count {
 		wq.topicIDs, wq.queues = ids, make([]*queue, 0, count)
 		for queueID := range req.topic.ReadQueues {
@@ -76,6 +78,7 @@ func (h *handler) queuesToScan(req *request) []*queue {
 			wq.queues = append(wq.queues, h.queueTable.getOrCreate(wq.group, retry, queueID, protocol.MarkRetry))
 		}
 	}
+
 	from := int(wq.nextQueue.Add(1)) % count
 	all := append(append(make([]*queue, 0, count), wq.queues[from:]...), wq.queues[:from]...)
 	if req.header.QueueID != protocol.AnyQueue {

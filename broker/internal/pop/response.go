@@ -60,6 +60,7 @@ func (pc *leaseCompletion) Done(o raftlog.Outcome) {
 		h.Gate.Park(b.rpc, o.Err) // if the leases were granted after all, the messages are redelivered when they expire
 		return
 	}
+
 	var taken []*batchPart
 	for i, part := range b.parts {
 		if o.Results[i].Code != state.OK { // the consumer offset was reset in the meantime
@@ -75,6 +76,7 @@ func (pc *leaseCompletion) Done(o raftlog.Outcome) {
 		h.Gate.Park(b.rpc, errOffsetsReset)
 		return
 	}
+
 	if b.rpc.Conn.Closed() {
 		h.cancelLeases(b.rpc, taken)
 		b.rpc.Discard()
@@ -85,6 +87,7 @@ func (pc *leaseCompletion) Done(o raftlog.Outcome) {
 		b.rpc.Fail(err)
 		return
 	}
+
 	h.respond(b, taken, pc.fence)
 	h.polls.armLeaseTimer(b.waitQueue)
 }
@@ -95,6 +98,7 @@ var errOffsetsReset = rpc.Refuse(rpc.ErrSystem, "the offsets of the consumer gro
 func (h *handler) respond(b *batch, taken []*batchPart, fence int64) {
 	header := lease.ResponseHeader(b.header.InvisibleTime, b.ordered)
 	header.PopTime, header.Rest = fence, b.backlog
+
 	var body []byte
 	var suspects []int
 	count, isPrefix := 0, true // whether body is the beginning of b.body, and so needs no copy
@@ -112,6 +116,7 @@ func (h *handler) respond(b *batch, taken []*batchPart, fence int64) {
 		default:
 			body = append(slices.Grow(body, max(len(b.body)-len(body), 0)), stored...)
 		}
+
 		for j, one := range part.Messages {
 			if len(part.candidates) > 0 && h.Leases.IsSuspect(lease.InTopic(part.GroupQueue, part.queue.key.Topic), one.Message) {
 				suspects = append(suspects, count+j)
@@ -128,6 +133,7 @@ func (h *handler) respond(b *batch, taken []*batchPart, fence int64) {
 			part.addOrderCounts(&header)
 		}
 	}
+
 	h.answers.note(b.request, taken)
 	h.Metrics.RecordDelivery(stats.GroupTopic{Group: b.group.Name, Topic: b.topic.ID}, count, len(body), time.Since(b.rpc.Received))
 	b.rpc.Respond(protocol.Success, protocol.PullFound, lease.AppendSuspects(header.AppendFields(nil), suspects), body)

@@ -72,6 +72,7 @@ func (sc *scanner) reserveRetryLane(b *batch, q *queue, end offset.Queue) (candi
 	if candidates = sc.reserveExpired(b, q); len(candidates) > 0 {
 		return candidates, nil
 	}
+
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	sc.lanesOf(q)
@@ -93,6 +94,7 @@ func (sc *scanner) reserveRetryLane(b *batch, q *queue, end offset.Queue) (candi
 		if len(candidates) > 0 {
 			return candidates, nil
 		}
+
 		if more, err := sc.lookAhead(q, end, originLane); !more {
 			return nil, err
 		}

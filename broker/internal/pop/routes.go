@@ -96,6 +96,7 @@ func (sc *scanner) routesOf(b *batch, q *queue, floor offset.Queue) *routeIndex 
 	if filters == nil && (x == nil || b.notify) {
 		return nil
 	}
+
 	returned := sc.state.Returned(q.GroupQueue)
 	sameRouting := x != nil && slices.Equal(x.filters, filters) && x.skipsNothing == b.routing.skipsNothing
 	if sameRouting && x.generation == b.generation && x.returned == returned && floor <= x.next {
@@ -106,6 +107,7 @@ func (sc *scanner) routesOf(b *batch, q *queue, floor offset.Queue) *routeIndex 
 			return x
 		}
 	}
+
 	if q.lanes != nil {
 		q.lanes.lastRecheck = time.Time{} // finds the lanes that were handed over
 	}
@@ -113,6 +115,7 @@ func (sc *scanner) routesOf(b *batch, q *queue, floor offset.Queue) *routeIndex 
 	if filters == nil {
 		return nil
 	}
+
 	x = &routeIndex{
 		filters:      filters,
 		skipsNothing: b.routing.skipsNothing,
@@ -127,6 +130,7 @@ func (sc *scanner) routesOf(b *batch, q *queue, floor offset.Queue) *routeIndex 
 		parsed, _ := selector.Parse(f.Type, f.Expression) // only valid filters are put in force
 		x.selectors, x.cursors, x.handedOver = append(x.selectors, parsed), append(x.cursors, floor), append(x.handedOver, map[uint32]bool{})
 	}
+
 	if q.routes == nil {
 		q.routes = map[string]*routeIndex{}
 	}
@@ -159,6 +163,7 @@ func (sc *scanner) extendRoutes(b *batch, q *queue, end offset.Queue) (next offs
 	defer q.lookAheadLock.Unlock()
 	q.mu.Lock()
 	defer q.mu.Unlock()
+
 	x := b.routes
 	isSettled := func(at offset.Queue) bool {
 		status, _ := sc.state.Standing(q.GroupQueue, at)
@@ -183,6 +188,7 @@ func (sc *scanner) extendRoutes(b *batch, q *queue, end offset.Queue) (next offs
 			break
 		}
 	}
+
 	for lane := range x.unread {
 		q.lanes.markReady(lane)
 	}
@@ -196,6 +202,7 @@ func (sc *scanner) extendRoutes(b *batch, q *queue, end offset.Queue) (next offs
 func (sc *scanner) reserveRouted(b *batch, q *queue, floor, end offset.Queue) (candidates []candidate) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+
 	cursor, passed := &b.routes.cursors[b.routing.own], true
 	first, hasFirst := b.firstOffsetIn(q)
 	var fresh offset.Range
@@ -214,6 +221,7 @@ func (sc *scanner) reserveRouted(b *batch, q *queue, floor, end offset.Queue) (c
 		if b.mustLeave(at) {
 			continue
 		}
+
 		passed = false
 		if q.reservedOffsets[at] {
 			continue

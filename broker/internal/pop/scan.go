@@ -116,11 +116,13 @@ func (h *handler) tryPop(req *request) (handled bool, err error) {
 	if handled, err = h.ensureOffsets(req, queues); handled || err != nil {
 		return handled, err
 	}
+
 	grant, deferred := h.polls.deferForQuota(req)
 	if deferred {
 		req.waitQueue.undoRotation()
 		return true, nil
 	}
+
 	b := &batch{
 		request:   req,
 		messages:  h.State.NonBlocking(),
@@ -132,6 +134,7 @@ func (h *handler) tryPop(req *request) (handled bool, err error) {
 	}
 	err = h.scanQueues(b, queues)
 	grant.Settle(b.messageCount(), len(b.body))
+
 	found := len(b.body) > 0
 	if !found {
 		req.rpc.ReleaseReply()
@@ -350,6 +353,7 @@ func (sc *scanner) addFresh(b *batch, q *queue, floor, end offset.Queue) (err er
 	part := sc.newPart(b, q)
 	first, hasFirst := b.firstOffsetIn(q)
 	defer b.add(part)
+
 	for count := b.remaining; b.hasRoom(); count = unitsPerRead {
 		if len(part.reserved) > 0 && (b.timeSliceOver() || part.skippedCount() > state.PassedMax-unitsPerRead) {
 			b.incomplete = true
@@ -361,6 +365,7 @@ func (sc *scanner) addFresh(b *batch, q *queue, floor, end offset.Queue) (err er
 		if fresh.Max == 0 {
 			return nil
 		}
+
 		if floor = fresh.Min; !hasFirst || max(floor-first, first-floor) <= OffsetSpanMax {
 			floor, err = sc.read(b, part, fresh.Min, int(fresh.Max-fresh.Min), nil)
 		}
@@ -376,6 +381,7 @@ func (sc *scanner) addFresh(b *batch, q *queue, floor, end offset.Queue) (err er
 			break
 		}
 	}
+
 	b.backlog += int64(end - floor)
 	return err
 }
@@ -461,6 +467,7 @@ func (sc *scanner) readToHole(b *batch, part *batchPart, first offset.Queue, cou
 		b.blockedByRetention = true
 		return first, nil
 	}
+
 	mayMatch := func(u *consumequeue.Unit) bool { return part.queue.isRetry() || b.filter.MayMatch(u.TagsCode) }
 	for next = first; len(units) > 0 && b.hasRoom() && err == nil; {
 		n := 0
@@ -482,6 +489,7 @@ func (sc *scanner) readToHole(b *batch, part *batchPart, first offset.Queue, cou
 			next, units = next+offset.Queue(n), units[n:]
 		}
 	}
+
 	if candidates == nil && !b.peek && sc.state.IsOnlyArchived(part.queue.key, next) {
 		sc.state.ReadAhead(part.queue.key, next, b.filter.MayMatch)
 	}
@@ -501,6 +509,7 @@ func (sc *scanner) readRun(b *batch, part *batchPart, first offset.Queue, run []
 			return 0, nil
 		}
 	}
+
 	var rejected []bool
 	var accept func(stored []byte) bool
 	if matches := b.filter.StoredFilter(); matches != nil && !part.queue.isRetry() {
@@ -511,8 +520,10 @@ func (sc *scanner) readRun(b *batch, part *batchPart, first offset.Queue, run []
 	} else {
 		b.makeRoom(run)
 	}
+
 	body, n, taken, err := b.messages.AppendWanted(b.body, part.queue.key, first, run, b.grant.Bytes(lease.ResponseBytesMax), accept)
 	b.body, b.remaining, b.bodyFull = body, b.remaining-taken, err == nil && n < len(run)
+
 	for i := range n {
 		at := first + offset.Queue(i)
 		if i < len(rejected) && rejected[i] {

@@ -14,6 +14,7 @@ func (d *draft) inheritHeader(parts []message.BatchPart) error {
 	if d.intent.isCopy() { // its header repeats the properties of its first message
 		return nil
 	}
+
 	var shared []message.KeyValue
 	for name, value := range message.Properties(d.header.Properties) {
 		if !message.IsSystemProperty(name) {
@@ -27,6 +28,7 @@ func (d *draft) inheritHeader(parts []message.BatchPart) error {
 		return rpc.Refuse(rpc.ErrIllegalMessage, "the header of the batch adds %d bytes of properties to each of %d messages, and the limit is %d in all; "+
 			"send smaller batches", size, len(parts), inheritedBytesMax)
 	}
+
 	own := map[string]bool{}
 	var inherited []byte
 	for i := range parts {

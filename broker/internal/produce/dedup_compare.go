@@ -31,6 +31,7 @@ func (s *sender) answerAsDuplicate(d *draft, at offset.Physical) (answered bool,
 	if err != nil {
 		return false, err
 	}
+
 	if first.QueueID >= d.Topic.ReadQueues && !msginfo.IsStagingTopic(first.Topic) {
 		return false, nil // no consumer reads that queue
 	}
@@ -44,6 +45,7 @@ func (s *sender) answerAsDuplicate(d *draft, at offset.Physical) (answered bool,
 	if results == nil {
 		return false, err
 	}
+
 	answer := sendCompletion{sender: s, r: d.r, host: first.StoreHost, queue: first.QueueID}
 	if d.Batch == nil {
 		answer.uniqueKey, _ = message.Property(first.Properties, message.PropertyUniqueKey)

@@ -84,6 +84,7 @@ func (h *replier) serve(r *rpc.Request) error {
 	if id.client == "" {
 		return rpc.Refuse(rpc.ErrSystem, "reply message properties[%s] is null", message.PropertyReplyToClient)
 	}
+
 	to := h.recipient(r, id)
 	step := relayStepOf(r)
 	if to == nil {
@@ -93,6 +94,7 @@ func (h *replier) serve(r *rpc.Request) error {
 		r.Succeed(nil, nil)
 		return nil
 	}
+
 	if done, err := h.quotas.charge(d); done || err != nil {
 		return err
 	}

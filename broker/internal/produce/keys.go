@@ -30,6 +30,7 @@ func (d *draft) chooseQueueByKey(s *sender) (topicattr.Selector, error) {
 	if !t.Compacted() || d.intent == resend { // which fill refuses
 		return is.Selector, nil
 	}
+
 	layout, _ := topicattr.ParseLayout(is.Layout) // validated when it was set
 	chosen, keys := h.QueueID >= 0, keysOf(s, d)
 	switch {
@@ -44,6 +45,7 @@ func (d *draft) chooseQueueByKey(s *sender) (topicattr.Selector, error) {
 	default:
 		return is.Selector, nil
 	}
+
 	for _, key := range keys {
 		group, queue := is.Selector.Queue(layout, message.HashCode(key))
 		switch {

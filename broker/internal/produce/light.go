@@ -69,6 +69,7 @@ func (d *draft) listBatch(s *sender) error {
 	if err := d.checkBatchHeader(); err != nil || !d.props.HasInstructions {
 		return err
 	}
+
 	dispatches := make([]*light.Dispatch, len(d.Batch))
 	var all []string
 	for i := range d.Batch {
@@ -84,6 +85,7 @@ func (d *draft) listBatch(s *sender) error {
 	if len(all) == 0 {
 		return nil
 	}
+
 	references := len(all)
 	if all = slices.Compact(all); len(all) > light.NamesMax {
 		return s.metrics.RefuseLight("the batch names %d light queues, the limit is %d", len(all), light.NamesMax)
@@ -92,6 +94,7 @@ func (d *draft) listBatch(s *sender) error {
 	if err != nil {
 		return err
 	}
+
 	first := &light.Dispatch{QueuesMax: queuesMax, BatchNames: all, BatchRest: uint16(len(d.Batch) - 1)}
 	if dispatches[0] != nil {
 		first.Names = dispatches[0].Names
@@ -132,6 +135,7 @@ func (d *draft) lightQueuesOf(s *sender, properties *string) ([]string, error) {
 	if d.intent.isCopy() {
 		names, err = slices.DeleteFunc(names, func(name string) bool { return !d.canJoin(s, name) }), nil
 	}
+
 	enabled := s.State.FeatureLevel() >= state.LevelTopicKinds
 	switch {
 	case err != nil:
@@ -145,6 +149,7 @@ func (d *draft) lightQueuesOf(s *sender, properties *string) ([]string, error) {
 	case len(names) > light.NamesMax:
 		return nil, s.metrics.RefuseLight("the message names %d light queues, the limit is %d", len(names), light.NamesMax)
 	}
+
 	for _, name := range names {
 		if strings.HasPrefix(name, topicattr.LiteQueuePrefix) { // the permission for the parent covers its lite topics
 			continue
@@ -156,6 +161,7 @@ func (d *draft) lightQueuesOf(s *sender, properties *string) ([]string, error) {
 			return nil, rpc.Refuse(rpc.ErrIllegalMessage, "%s is an ordinary topic and so cannot be a light queue", name)
 		}
 	}
+
 	*properties = message.RemoveProperty(*properties, state.PropertyLightOffset)
 	list, _ := message.Property(*properties, message.PropertyMultiDispatch)
 	stamp := state.LightStampSize(names[0]) + len("-1,")*strings.Count(list, ",") // only the first name may be missing from the properties

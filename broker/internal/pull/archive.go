@@ -36,6 +36,7 @@ func awaitArchive(p *puller, r *rpc.Request, q *pull) {
 			if err == nil {
 				return
 			}
+
 			if tier.IsDamage(err) {
 				r.Fail(err)
 				return
@@ -46,6 +47,7 @@ func awaitArchive(p *puller, r *rpc.Request, q *pull) {
 					return
 				}
 			}
+
 			select {
 			case <-time.After(tier.RetryPause):
 			case <-ctx.Done():

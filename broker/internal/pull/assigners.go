@@ -60,6 +60,7 @@ func (a *assigners) record(r *rpc.Request, q *pull, now time.Time) []clients.Var
 		pulled: now,
 	}
 	key := groupTopic{q.group.Name, cmp.Or(q.lightName, q.topic.Name)}
+
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.sweepLocked(now)
@@ -73,6 +74,7 @@ func (a *assigners) record(r *rpc.Request, q *pull, now time.Time) []clients.Var
 		a.byTopic[key] = map[netip.AddrPort]*assigner{}
 	}
 	a.byTopic[key][r.Client] = own
+
 	for _, other := range a.byTopic[key] {
 		if other.subscription.Canonical != own.subscription.Canonical && other.isLive(now) {
 			return variantsOf(a.byTopic[key], now)

@@ -93,6 +93,7 @@ func (q *pull) readLight(p *puller, r *rpc.Request) (res pullResult) {
 		res.status = statusAtEnd
 		return res
 	}
+
 	began := time.Now()
 	batch, err := p.State.NonBlocking().ReadLight(state.LightRead{
 		Queue:    q.lightName,
@@ -110,6 +111,7 @@ func (q *pull) readLight(p *puller, r *rpc.Request) (res pullResult) {
 	if res.awaited = batch.Awaited; res.awaited > 0 {
 		return res
 	}
+
 	for _, m := range batch.Messages {
 		if res.body, res.err = lightqueue.AppendMessage(res.body, m, nil); res.err != nil {
 			return res
@@ -117,6 +119,7 @@ func (q *pull) readLight(p *puller, r *rpc.Request) (res pullResult) {
 	}
 	passed := batch.Next > res.next
 	res.count, res.next, res.held.Max = len(batch.Messages), batch.Next, max(res.held.Max, batch.Next)
+
 	switch {
 	case res.count > 0:
 		res.status = statusFound

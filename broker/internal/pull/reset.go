@@ -31,6 +31,7 @@ func (p *puller) redirect(r *rpc.Request, q *pull, wasParked bool) bool {
 	if q.from > current && q.from == p.State.SkipHole(q.key, max(current, p.State.Range(q.key).Min)) {
 		current = q.from // the messages in between are gone, so this is the offset that a consumer is given
 	}
+
 	queue, guard, id := q.groupQueue(), p.offsets.Guard, q.instance.ClientID
 	reset := p.State.Instances(queue).Reset
 	follow := instances.FollowReset{ID: reset.ID, Instance: id}
@@ -38,6 +39,7 @@ func (p *puller) redirect(r *rpc.Request, q *pull, wasParked bool) bool {
 		follow.Instance = name
 		return p.deliverReset(r, q, wasParked, p.State.Translate(q.key, reset.To), &instances.FollowBroadcastReset{FollowReset: follow})
 	}
+
 	status := guard.StatusOf(queue, id, r)
 	overtaken := q.leads && q.resets <= generation && q.from != current // the reset came after this pull, and another has followed it
 	switch {
@@ -107,6 +109,7 @@ func (p *puller) deliverReset(r *rpc.Request, q *pull, wasParked bool, to offset
 		p.answer(r, q, p.resetResult(q, to))
 		return true
 	}
+
 	var commands []byte
 	count := 0
 	if followed == nil || !q.instance.Broadcasting || !q.instance.SharesQueues() { // a broadcasting instance does not speak for the others
@@ -116,6 +119,7 @@ func (p *puller) deliverReset(r *rpc.Request, q *pull, wasParked bool, to offset
 	if followed != nil {
 		commands, count = append(state.AppendChangeInstances(nil, queue, followed, uint16(count)), commands...), count+1
 	}
+
 	err := p.ChargedTo(r).Unavoidable().ProposeReserved(commands, count, rpc.OutcomeFunc(func(o raftlog.Outcome) {
 		defer r.Recover()
 		if o.Err != nil {

@@ -34,6 +34,7 @@ func contestOf(s *state.State, q *pull) *contest {
 	if q.light != nil && s.Group(q.group.Name) == nil {
 		return nil
 	}
+
 	var own instances.Filter
 	filter, ambiguous := q.filter, false
 	switch {
@@ -44,6 +45,7 @@ func contestOf(s *state.State, q *pull) *contest {
 	default:
 		own, filter = in.Subscription.Canonical, in.Subscription.Filter
 	}
+
 	c := contest{own: slices.Clone(in.Absent)}
 	for _, v := range in.Variants {
 		if ambiguous {

@@ -126,6 +126,7 @@ func (l *Limiter) Reload() {
 	if records == l.loaded {
 		return
 	}
+
 	now, before := time.Now(), l.meters
 	l.loaded, l.meters = records, map[meterKey]*meter{}
 	keep := func(key meterKey, messages, bytes float64) {
@@ -143,6 +144,7 @@ func (l *Limiter) Reload() {
 			keep(meterKey{subject, changingState}, 0, limits[admin.LimitSendBytes])
 		}
 	}
+
 	for key, m := range before {
 		if l.meters[key] == nil {
 			m.setRates(now, 0, 0) // its readers are served at once

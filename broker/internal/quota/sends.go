@@ -84,6 +84,7 @@ func (l *Limiter) admitSendLocked(r *rpc.Request, s Send) (admitted bool, err er
 			delay, slowest = d, m
 		}
 	}
+
 	key := laneKey{r.Client, s.Queue}
 	ahead := l.lanes[key]
 	if slowest == nil && ahead == nil {
@@ -94,6 +95,7 @@ func (l *Limiter) admitSendLocked(r *rpc.Request, s Send) (admitted bool, err er
 	if slowest == nil {
 		slowest = ahead.sends[0].meter
 	}
+
 	w := &waitingSend{
 		r:      r,
 		resume: s.Resume,
@@ -114,6 +116,7 @@ func (l *Limiter) admitSendLocked(r *rpc.Request, s Send) (admitted bool, err er
 		time.AfterFunc(lastTick(now.Add(patience)).Sub(now), func() { l.refuse(w) }) // a producer that is refused at once would retry in a busy loop
 		return false, nil
 	}
+
 	l.countsLocked(slowest).delayed++
 	meters.charge(now, s.Messages, s.Bytes)
 	r.QuotaCharged = true

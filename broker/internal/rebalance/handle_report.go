@@ -18,6 +18,7 @@ func (h *heartbeats) report(r *rpc.Request) error {
 			return rpc.Refuse(rpc.ErrSystem, "report does not decode: %s", err)
 		}
 	}
+
 	if r.HeartbeatResponse == nil { // otherwise the report was applied before, and is being served again
 		h.clients.PeerSeen(r.Conn)
 		peerConnID, ok := clients.TakeConnID(r.Request)
@@ -37,6 +38,7 @@ func (h *heartbeats) report(r *rpc.Request) error {
 		_, ch.IsFull = r.Ext.Get(protocol.FieldFull)
 		h.clients.ApplyReport(r.Conn, peerConnID, r.Client, ch, data)
 	}
+
 	if h.isLeader() {
 		if pending, err := h.createGroups(r, data); pending || err != nil {
 			return err

@@ -23,11 +23,13 @@ func (g *Registrar) followAddresses(ctx context.Context) {
 			stop()
 		}
 	}()
+
 	for last := g.roster(); ; {
 		if now := g.roster(); now != last {
 			last = now
 			g.changed()
 		}
+
 		wanted := g.Topics.settings.NameServers()
 		for _, addr := range wanted {
 			if stops[addr] == nil {
@@ -45,6 +47,7 @@ func (g *Registrar) followAddresses(ctx context.Context) {
 			g.unregister(addr)
 			g.remove(addr)
 		}
+
 		select {
 		case <-ctx.Done():
 			return

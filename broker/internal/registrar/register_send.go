@@ -129,6 +129,7 @@ func (g *Registrar) send(ctx context.Context, ns *nameServer, id int64, term uin
 	} else {
 		body = table.Encode()
 	}
+
 	header := protocol.RegisterBrokerHeader{
 		BrokerName:             o.Name,
 		BrokerAddr:             o.Advertise,
@@ -139,6 +140,7 @@ func (g *Registrar) send(ctx context.Context, ns *nameServer, id int64, term uin
 		BodyCRC32:              protocol.BodyCRC(body),
 		Compressed:             compressed,
 	}
+
 	group := g.status()
 	ext := header.AppendFields(nil).Set(protocol.RegisterGroupField, group.UUID).Set(protocol.RegisterTopicsField, scope).
 		Set(protocol.RegisterMembersField, strconv.Itoa(len(group.Members))).Set(identity.ClaimField, ns.claim.Encode())
@@ -167,10 +169,12 @@ func (g *Registrar) send(ctx context.Context, ns *nameServer, id int64, term uin
 	if scope == protocol.RegisterChanged {
 		ext = ext.Set(protocol.RegisterSinceField, ns.table)
 	}
+
 	resp, err := g.client.call(ctx, ns.addr, protocol.CodeRegisterBroker, ext, body)
 	if err != nil {
 		return err
 	}
+
 	g.noteGroupCount(ns, resp)
 	if resp.Remark != "" {
 		g.logger.Warn("the name server accepted the registration only in part", "nameServer", ns.addr, "remark", rpc.Truncate(resp.Remark))
@@ -183,6 +187,7 @@ func (g *Registrar) send(ctx context.Context, ns *nameServer, id int64, term uin
 	if id == 0 {
 		ns.table = label
 	}
+
 	g.mu.Lock()
 	if _, shown := resp.Ext.Get(protocol.RegisterDoorsField); shown {
 		g.listsAliases[ns.addr] = true
@@ -194,6 +199,7 @@ func (g *Registrar) send(ctx context.Context, ns *nameServer, id int64, term uin
 	changed := g.lastID != id
 	g.lastID = id
 	g.mu.Unlock()
+
 	if changed {
 		g.logger.Info("registered", "nameServer", ns.addr, "brokerId", id, "term", term)
 	}

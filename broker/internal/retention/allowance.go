@@ -51,6 +51,7 @@ func (t *Cleaner) countAllowance(l Limits, v *LogView, space commitlog.Space, ro
 	if began.Before(a.nextCount) {
 		return
 	}
+
 	var err error
 	var pass int64
 	logBytes := int64(v.next - v.first)
@@ -73,10 +74,12 @@ func (t *Cleaner) countAllowance(l Limits, v *LogView, space commitlog.Space, ro
 		t.logger.Warn("disk space for copies not counted", "error", err)
 		return
 	}
+
 	a.pass, a.unwrittenIndex = max(pass-t.count.bytes, 0), 0
 	if a.pass > 0 || t.count.bytes > 0 || fixed > 0 {
 		a.unwrittenIndex = t.compactor.IndexGrowth(0)
 	}
+
 	a.releasing = 0
 	if v.archive == nil && !t.carriesPending(l) {
 		for _, q := range t.state.PendingQueues() {

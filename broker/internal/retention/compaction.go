@@ -44,6 +44,7 @@ func (t *Cleaner) compact(ctx context.Context, limits Limits, v LogView, due boo
 	if !survivors.InUse() {
 		return due
 	}
+
 	// What lies before the start of the log is needed only by a topic that had messages before it was compacted, or after
 	// a recovery from a member that was catching up. The old offsets cannot be read until this is done.
 	end := state.Boundary{}
@@ -56,6 +57,7 @@ func (t *Cleaner) compact(ctx context.Context, limits Limits, v LogView, due boo
 	if !survivors.Needs(end.End) {
 		return due
 	}
+
 	kept := survivors.Bytes()
 	if due && !limits.isTooOld(v) && !t.worthCopying(limits, &v) {
 		if _, diskShort := limits.IgnoringHolds(v); diskShort {
@@ -63,6 +65,7 @@ func (t *Cleaner) compact(ctx context.Context, limits Limits, v LogView, due boo
 		}
 		return false
 	}
+
 	t.copied = true
 	switch err := t.compactor.CompactLog(ctx, end.End); {
 	case err == nil:

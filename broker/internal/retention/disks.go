@@ -95,6 +95,7 @@ func (l Limits) shortage(v *LogView, waited time.Duration) (all, ours shortage) 
 			continue
 		}
 		all = max(all, kind)
+
 		for skip := waited / turnTime; skip > 0 && len(d.otherLogs) > 0 && d.otherLogs[0] > size; skip-- {
 			d.otherLogs = d.otherLogs[1:]
 		}

@@ -91,6 +91,7 @@ func (e *expirer) run(ctx context.Context) {
 	var plan classPlan
 	nextRound := map[class]int64{} // group time
 	var nextSettle int64
+
 	for {
 		select {
 		case <-ctx.Done():
@@ -100,12 +101,14 @@ func (e *expirer) run(ctx context.Context) {
 		if e.state.FeatureLevel() < state.LevelExpire {
 			continue
 		}
+
 		if now := e.groupTime(); now >= nextSettle {
 			if err := errors.Join(e.noteRetention(ctx), e.settleHidden(ctx)); err != nil && !rpc.IsTransient(err) {
 				e.logger.Warn("change of retention not completed; retrying", "error", err)
 				nextSettle = now + failurePause.Milliseconds()
 			}
 		}
+
 		before := plan.basis
 		e.refresh(&plan)
 		for c := range nextRound {
@@ -113,6 +116,7 @@ func (e *expirer) run(ctx context.Context) {
 				delete(nextRound, c)
 			}
 		}
+
 		for c, topics := range plan.topics {
 			now, open := e.groupTime(), c.own || limitsOf(e.settings).open(e.wall())
 			if now >= nextRound[c] && (open || c.hideAfter > 0) {

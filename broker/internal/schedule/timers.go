@@ -169,6 +169,7 @@ func (t *Timers) deliver(ctx context.Context) (pause time.Duration, err error) {
 	if err := t.correctSkew(ctx, k); err != nil {
 		return 0, err
 	}
+
 	for i, h := range []*timerHeap{&t.byWall, &t.byTimeline} {
 		if len(*h) > t.pruneAt[i] {
 			h.prune(t.isOpen)
@@ -186,9 +187,11 @@ func (t *Timers) deliver(ctx context.Context) (pause time.Duration, err error) {
 		}
 		return min(next, nextByWall), nil
 	}
+
 	t.copying.Lock()
 	r, err := t.release(ctx, &t.Pending, k, batch)
 	t.copying.Unlock()
+
 	t.byWall.pushAll(batch[r.done:])
 	t.byTimeline.pushAll(r.early)
 	if late := append(r.unread, r.damaged...); len(late) > 0 {
@@ -275,6 +278,7 @@ func (t *Timers) release(ctx context.Context, p *ingest.Pending, k consumequeue.
 			size += replacements[len(replacements)-1].Size()
 		}
 	}
+
 	for len(replacements) > 0 {
 		if replacements, err = t.EndAndWait(ctx, replacements); err != nil {
 			return released{}, err
@@ -361,6 +365,7 @@ func (t *Timers) moveBatch(ctx context.Context, k consumequeue.Key, batch []time
 		if err != nil {
 			return err
 		}
+
 		if s.due <= t.wall().UnixMilli() && t.timeline.Remaining(m.StoreTimestamp, s.due) <= 0 {
 			replacements = append(replacements, t.delivery(&m))
 			continue
@@ -372,6 +377,7 @@ func (t *Timers) moveBatch(ctx context.Context, k consumequeue.Key, batch []time
 		}
 		replacements = append(replacements, ingest.Replacement{Offset: s.at, Record: next})
 	}
+
 	_, err := t.EndAndWait(ctx, replacements)
 	return err
 }

@@ -206,6 +206,7 @@ func (a *archivedTimers) deliverLate(ctx context.Context) {
 	p := a.Blocking(ctx)
 	var batch, damaged []timer
 	var retryDamaged time.Time
+
 	wait.Repeat(ctx, a.hasLate, func(ctx context.Context) time.Duration {
 		if len(damaged) > 0 && !time.Now().Before(retryDamaged) {
 			a.addLate(damaged)
@@ -216,6 +217,7 @@ func (a *archivedTimers) deliverLate(ctx context.Context) {
 				return damagePause
 			}
 		}
+
 		var r released
 		err := a.fetch(ctx, batch)
 		if err == nil || tier.IsDamage(err) {
@@ -225,6 +227,7 @@ func (a *archivedTimers) deliverLate(ctx context.Context) {
 			a.pauseAfter(ctx, err)
 			return 0
 		}
+
 		a.passToLead(timerLists{byTimeline: r.early})
 		batch = slices.Concat(r.unread, batch[r.done:])
 		if len(r.unread) > 0 {

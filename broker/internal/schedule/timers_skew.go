@@ -47,6 +47,7 @@ func (t *Timers) findSkewed(p *ingest.Pending, k consumequeue.Key, from, end off
 		}
 		return true
 	})
+
 	for _, l := range late {
 		m, err := p.Read(k, l.at)
 		if errors.Is(err, commitlog.ErrCorrupt) {

@@ -225,6 +225,7 @@ func (s *step) searchChunk(r *remainder, size int) (found bool, _ error) {
 	if err = cmp.Or(err, failure); err != nil {
 		return false, err
 	}
+
 	matches := s.page.Matches
 	for _, at := range slices.Backward(matching) {
 		m, size, err := s.read(r.key, at)
@@ -252,6 +253,7 @@ func (s *step) searchChunk(r *remainder, size int) (found bool, _ error) {
 			s.page.Unreadable++
 		}
 	}
+
 	s.page.Matches, s.page.Searched, r.Max = matches, s.page.Searched+count(s.state, r.key, chunk), chunk.Min
 	s.peek(r)
 	return len(matching) > 0, nil

@@ -91,6 +91,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	c.counts.pullLatency.Collect(ch)
 	c.counts.applyLatency.Collect(ch)
 	c.counts.fsyncs.Collect(ch)
+
 	out := output{c.descs, ch}
 	for m, meter := range map[*metric.Info]*Meter{metricPuts: &c.counts.puts, metricPutBytes: &c.counts.putBytes, metricGets: &c.counts.gets,
 		metricGetBytes: &c.counts.getBytes, metricReleased: &c.counts.Released} {
@@ -103,13 +104,16 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 		out.put(metricQuotaDelayed, float64(t.Delayed), cmp.Or(t.Subject, othersLabel), t.Direction)
 		out.put(metricQuotaRefused, float64(t.Refused), cmp.Or(t.Subject, othersLabel), t.Direction)
 	}
+
 	entries, evicted := c.sources.State.DedupEntries()
 	out.put(metricDuplicates, float64(c.counts.Duplicates.Load()))
 	out.put(metricDedupEntries, float64(entries))
 	out.put(metricDedupEvicted, float64(evicted))
+
 	revision, failing := c.sources.Catalog()
 	out.put(metricCatalogRevision, float64(revision))
 	out.put(metricCatalogFailing, failing.Seconds())
+
 	c.collectStatus(out)
 	c.collectTraffic(out)
 	c.collectLags(out)
@@ -182,6 +186,7 @@ func (c *collector) collectStatus(out output) {
 	for _, state := range raftStates {
 		out.put(metricState, boolValue(s.State == state), state)
 	}
+
 	for m, v := range map[*metric.Info]float64{
 		metricScrubbed:    float64(s.Scrub.Bytes),
 		metricScrubPasses: float64(s.Scrub.Passes),
@@ -211,6 +216,7 @@ func (c *collector) collectStatus(out output) {
 	} {
 		out.put(m, v)
 	}
+
 	if total, free := c.sources.Disk(); free >= 0 {
 		out.put(metricDiskSize, float64(total))
 		out.put(metricDiskFree, float64(free))

@@ -96,6 +96,7 @@ func (t *transactions) end(r *rpc.Request) error {
 	default:
 		return rpc.Refuse(rpc.ErrBadParameter, "commitOrRollback is %d, it must be 0 (unknown), 8 (commit) or 12 (rollback)", header.Outcome)
 	}
+
 	at := offset.Queue(header.HalfOffset)
 	k, ok := t.Queue()
 	if !ok || at < 0 || at >= t.State.Range(k).Max {
@@ -108,6 +109,7 @@ func (t *transactions) end(r *rpc.Request) error {
 		r.Succeed(nil, nil)
 		return nil
 	}
+
 	m, err := t.Read(k, at)
 	if err != nil {
 		return err
@@ -128,6 +130,7 @@ func (t *transactions) end(r *rpc.Request) error {
 		r.Succeed(nil, nil)
 		return nil
 	}
+
 	next := ingest.Replacement{Offset: at}
 	if header.Outcome == message.FlagCommit {
 		if next, err = t.commitReplacement(&m); err != nil {

@@ -101,6 +101,7 @@ func (t *Table) Restore(key, value []byte) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	k := consumequeue.Key{Topic: binary.BigEndian.Uint32(key), Queue: int32(binary.BigEndian.Uint32(key[4:]))}
+
 	if len(key) == queueKeySize {
 		if len(value) == 0 || len(value)%16 != 0 {
 			return false
@@ -112,6 +113,7 @@ func (t *Table) Restore(key, value []byte) bool {
 		t.insertLocked(k, q)
 		return true
 	}
+
 	q, p := t.queues[k], decodePage(int64At[offset.Queue](key, queueKeySize), value)
 	if q == nil || p == nil || p.survivors[len(p.survivors)-1].Ordinal >= q.horizon {
 		return false
@@ -119,6 +121,7 @@ func (t *Table) Restore(key, value []byte) bool {
 	if overlapping, _ := q.seek(p.first); overlapping < len(q.pages) {
 		return false
 	}
+
 	q.pages = append(q.pages, p)
 	t.counts[k.Topic] += int64(len(p.survivors))
 	for i := range p.survivors {

@@ -43,6 +43,7 @@ func (e Entry) report(c Change) {
 func (t *Table) Apply(e Entry, kind uint8, payload []byte) (code int32, detail any) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	switch kind {
 	case KindCommit:
 		if all, ok := decodeCommits(payload); ok {
@@ -107,6 +108,7 @@ func (t *Table) commit(e Entry, c *Commit) int32 {
 	if exists {
 		consumer, known = t.consumer(id, &h, c.Group)
 	}
+
 	switch {
 	case c.Mode == Forget && known:
 		key := consumerKey(id, c.Group)
@@ -128,6 +130,7 @@ func (t *Table) commit(e Entry, c *Commit) int32 {
 		to.id, to.exists = t.names.find(to.name)
 		id, h = t.ensure(e, to, c.Parent)
 	}
+
 	at := min(max(c.Offset, h.origin+h.first), h.end())
 	if c.Mode == Advance && at >= consumer.Offset() {
 		consumer.endLeases(func(l Lease) bool { return l.Offset < at })
@@ -154,6 +157,7 @@ func (t *Table) take(e Entry, take *Take) (code int32, detail any) {
 	if take.From < take.To && (take.From != c.Next || take.To > h.end()) {
 		return codeStale, nil
 	}
+
 	available := Consumer{Leases: again}
 	for _, at := range take.Dropped {
 		if available.Lease(at) == nil {
@@ -161,6 +165,7 @@ func (t *Table) take(e Entry, take *Take) (code int32, detail any) {
 		}
 		c.Lease(at).Fence = settled
 	}
+
 	leased := make([]Lease, 0, len(take.Messages))
 	for _, at := range take.Messages {
 		l := Lease{
@@ -188,6 +193,7 @@ func (t *Table) take(e Entry, take *Take) (code int32, detail any) {
 		}
 		leased = append(leased, l)
 	}
+
 	c.endLeases(isSettled)
 	switch {
 	case take.Ordered && !slices.Equal(c.Leases[:len(leased)], leased): // invariant 5

@@ -214,6 +214,7 @@ func scan[T any](t *Table, f Filter, pick func(name []byte, id uint32, h *header
 				return true
 			})
 			t.mu.RUnlock()
+
 			for _, one := range batch {
 				if !yield(one) {
 					return

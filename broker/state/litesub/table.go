@@ -71,6 +71,7 @@ func (t *Table) Apply(c *Change) (o Outcome) {
 	if c.RemoveAll {
 		remove = merged(cl.subscribed, cl.evicted)
 	}
+
 	isAvailable := func(name string) bool {
 		return !has(cl.evicted, name) && (!c.Exclusive || g.subscriberCount(name) == 0)
 	}
@@ -84,6 +85,7 @@ func (t *Table) Apply(c *Change) (o Outcome) {
 			refused = append(refused, name)
 		}
 	}
+
 	o.Removed = common(remove, cl.subscribed)
 	subscribed := merged(without(cl.subscribed, remove), o.Added)
 	evicted := merged(without(without(cl.evicted, remove), o.Added), refused)
@@ -94,6 +96,7 @@ func (t *Table) Apply(c *Change) (o Outcome) {
 	case growth > 0 && t.count+growth > t.limit:
 		return Outcome{TableFull: true}
 	}
+
 	g = t.ensure(c.Group, cl)
 	for _, name := range o.Removed {
 		g.unlink(name, cl)
@@ -104,6 +107,7 @@ func (t *Table) Apply(c *Change) (o Outcome) {
 	for _, name := range o.Added {
 		g.link(name, cl)
 	}
+
 	cl.subscribed, cl.evicted, t.count, t.changed[c.Client] = subscribed, evicted, t.count+growth, struct{}{}
 	if len(subscribed)+len(evicted) == 0 {
 		delete(g.clients, cl.id)

@@ -92,6 +92,7 @@ func (r Record) Noted(note Record, now int64, offsets []offset.Queue) Record {
 	if (note.Status != Active || note.LastUsed != 0) && (note.LastUsed != r.LastUsed || r.Status == Deleted) {
 		return r
 	}
+
 	if r.Status == Active {
 		r.LastUsed = now
 	}
@@ -101,6 +102,7 @@ func (r Record) Noted(note Record, now int64, offsets []offset.Queue) Record {
 	if r.Status = note.Status; r.Status != Active {
 		return r
 	}
+
 	var current, former []Use
 	for _, u := range r.Filters {
 		if u.Ended == 0 && note.Has(u.Filter) {
@@ -117,6 +119,7 @@ func (r Record) Noted(note Record, now int64, offsets []offset.Queue) Record {
 			current = append(current, Use{Filter: f, From: offsets})
 		}
 	}
+
 	r.Filters = append(current, former[:min(len(former), FiltersMax)]...)
 	r.Broadcast, r.Polls, r.LastUsed = note.Broadcast, note.Polls, now
 	return r

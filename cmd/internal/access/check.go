@@ -98,6 +98,7 @@ Notes say which time and which processes the list does not cover.`,
 			return output.Print(cmd, c, func() { c.print(cmd) })
 		},
 	}
+
 	a.AddPorts(cmd, env)
 	a.NeedToken()
 	output.Add(cmd)
@@ -141,6 +142,7 @@ user.`,
 					return err
 				}
 			}
+
 			dial, err := a.Dialer()
 			if err != nil {
 				return err
@@ -155,12 +157,14 @@ user.`,
 				return err
 			}
 			defer c.Close()
+
 			if err := set(cmd, c, f, on); err != nil {
 				return login.Explain(err)
 			}
 			return command.PrintJSON(cmd, switched{on, f.Groups()})
 		},
 	}
+
 	a.AddPorts(cmd, env)
 	a.NeedToken()
 	if on {

@@ -46,6 +46,7 @@ It names the users that it replaces, and skips an account that would change your
 			return command.PrintJSON(cmd, result)
 		},
 	}
+
 	f.add(cmd, env)
 	command.AddEncoding(cmd)
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "show the users, rules and differences from RocketMQ without importing anything")

@@ -87,6 +87,7 @@ func (f *plainFile) read(encoding usertext.Encoding) error {
 	if err != nil {
 		return err
 	}
+
 	for _, p := range pairs {
 		switch p.key.Value { // unlike the keys of an account, these must be spelled exactly
 		case "accounts":
@@ -172,6 +173,7 @@ func (f *plainFile) readAccount(n *yaml.Node) (protocol.PlainAccountHeader, erro
 	if err != nil {
 		return a, err
 	}
+
 	var topics, groups []plainEntry
 	for _, p := range pairs {
 		switch fieldName(p.key.Value) {
@@ -198,6 +200,7 @@ func (f *plainFile) readAccount(n *yaml.Node) (protocol.PlainAccountHeader, erro
 			return a, err
 		}
 	}
+
 	if err := f.checkCredentials(n, &a); err != nil {
 		return a, err
 	}

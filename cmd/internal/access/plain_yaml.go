@@ -156,6 +156,7 @@ func (f *yamlFile) flatten(n *yaml.Node, ownKeysOverride bool) ([]yamlPair, erro
 		return all, nil
 	}
 	f.mappings[n] = nil
+
 	all, own := []yamlPair{}, map[string]*yaml.Node{}
 	index := map[string]int{} // in all, by key
 	add := func(p yamlPair) { index[p.key.Value], all = len(all), append(all, p) }
@@ -173,6 +174,7 @@ func (f *yamlFile) flatten(n *yaml.Node, ownKeysOverride bool) ([]yamlPair, erro
 			}
 			continue
 		}
+
 		at, found := index[p.key.Value]
 		switch earlier := own[p.key.Value]; {
 		case earlier != nil:
@@ -186,6 +188,7 @@ func (f *yamlFile) flatten(n *yaml.Node, ownKeysOverride bool) ([]yamlPair, erro
 		}
 		own[p.key.Value] = p.key
 	}
+
 	all = slices.DeleteFunc(all, func(p yamlPair) bool { return p.key == nil })
 	f.mappings[n] = all
 	return all, nil

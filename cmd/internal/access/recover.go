@@ -49,6 +49,7 @@ file, the Raft secret of the first broker group, and that group's Raft ports. Th
 			return command.PrintJSON(cmd, userChange{args[0], "updated"})
 		},
 	}
+
 	settings.AddFile(cmd)
 	p.add(cmd)
 	return command.WithJSON(cmd)

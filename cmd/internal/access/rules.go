@@ -154,6 +154,7 @@ request that no rule allows is denied.`,
 			})
 		},
 	}
+
 	f.add(cmd, env)
 	cmd.Flags().StringSliceVar(&from, "from", nil, "apply the rule only to clients from these `ADDRESSES` or networks")
 	return command.WithJSON(cmd)

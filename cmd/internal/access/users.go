@@ -59,6 +59,7 @@ func newUserList(env command.Environment) *cobra.Command {
 			})
 		},
 	}
+
 	f.add(cmd, env)
 	output.Add(cmd)
 	return cmd
@@ -170,6 +171,7 @@ their next request on.`,
 			})
 		},
 	}
+
 	f.add(cmd, env)
 	p.add(cmd)
 	cmd.Flags().BoolVar(&ask, "password", false, "prompt for a new password, or read it from standard input")

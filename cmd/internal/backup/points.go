@@ -82,12 +82,14 @@ The exit code is 3 if a broker group has no restore point.`,
 			if err != nil {
 				return err
 			}
+
 			found, err := findPoints(cmd.Context(), store, c, cluster)
 			if errors.Is(err, restore.ErrSeveralClusters) {
 				return command.Usagef("%w\nchoose one with --cluster-id ID", err)
 			} else if err != nil {
 				return fmt.Errorf("%s: %w", tierstore.Location(c), err)
 			}
+
 			rows := [][]string{{"GROUP", "FROM", "TO", "ARCHIVE"}}
 			for _, p := range found.Points {
 				rows = append(rows, []string{p.Group, when.Zoned(p.From.Local()), when.Zoned(p.To.Local()), string(p.Archive)})
@@ -99,6 +101,7 @@ The exit code is 3 if a broker group has no restore point.`,
 			return err
 		},
 	}
+
 	settings.AddFile(cmd)
 	cmd.MarkFlagRequired("config")
 	cmd.Flags().StringVar(&cluster, "cluster-id", "", "the `ID` of the cluster, if several have used the bucket and prefix")
@@ -111,11 +114,13 @@ func findPoints(ctx context.Context, store objectstore.Store, c *config.Config, 
 	if err != nil {
 		return found, err
 	}
+
 	groups := slices.AppendSeq(slices.Clone(cluster.Groups), maps.Keys(cluster.Retired))
 	for _, g := range c.Brokers {
 		groups = append(groups, g.Name)
 	}
 	slices.Sort(groups)
+
 	for _, group := range slices.Compact(groups) {
 		archives := []tier.Archive{cluster.Current[group].Archive}
 		if archives[0] == "" {

@@ -65,6 +65,7 @@ func (o *promoteCommand) run(cmd *cobra.Command) error {
 	ctx, cancel := command.WithTimeout(cmd.Context(), o.admin.Timeout)
 	defer cancel()
 	cmd.SetContext(ctx)
+
 	nodes, plan, err := o.plan(cmd)
 	if err != nil {
 		return err
@@ -82,6 +83,7 @@ func (o *promoteCommand) run(cmd *cobra.Command) error {
 		printRestorable(cmd, plan)
 		return command.PrintJSON(cmd, plan)
 	}
+
 	done, err := o.restore(ctx, nodes, plan)
 	done.SetAside = setAside
 	groups := slices.Clone(o.Running)
@@ -95,11 +97,13 @@ func (o *promoteCommand) run(cmd *cobra.Command) error {
 	if err != nil {
 		return fmt.Errorf("%w\nrun the command again for the broker groups that are not restored", err)
 	}
+
 	warnOfLeftOut(cmd, o.Without)
 	if len(o.Absent) > 0 {
 		const text = "warning: the broker groups run without these nodes, which join when they start: %s\n"
 		fmt.Fprintf(cmd.ErrOrStderr(), text, command.Readable(strings.Join(o.Absent, ", ")))
 	}
+
 	if _, err := o.await(ctx, cmd, func(f *console.Nodes) error { return checkServing(f, groups) }); err != nil {
 		return fmt.Errorf("the broker groups are restored, but: %w", err)
 	}
@@ -118,6 +122,7 @@ func (o *promoteCommand) plan(cmd *cobra.Command) (nodes *console.Nodes, plan re
 			o.Running = append(o.Running, m.Group)
 		}
 	}
+
 	if plan, err = o.askForPlan(cmd.Context(), nodes); err != nil {
 		return nil, plan, err
 	}
@@ -126,6 +131,7 @@ func (o *promoteCommand) plan(cmd *cobra.Command) (nodes *console.Nodes, plan re
 		return nil, plan, command.Usagef("the nodes have no users during the promotion, so it needs the admin token; " +
 			"set admin.token_file in the cluster file, and restart the nodes if they lack it. Nothing was changed")
 	}
+
 	if len(plan.Groups)+len(o.Running) == 0 {
 		return nil, plan, command.Usagef("--without leaves nothing to restore; for a new cluster, use another tier prefix")
 	}

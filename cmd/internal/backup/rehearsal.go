@@ -60,6 +60,7 @@ func (o *restoreCommand) registeredAt(ctx context.Context, address string) (regi
 	if dial == nil {
 		dial = machine.Dial
 	}
+
 	var refused atomic.Bool
 	self := machine.Of(ctx) // the client dials with a context of its own
 	c, err := client.New(client.Options{
@@ -74,6 +75,7 @@ func (o *restoreCommand) registeredAt(ctx context.Context, address string) (regi
 		return nil, false, err
 	}
 	defer c.Close()
+
 	registered, err = c.Admin().Cluster(ctx, "")
 	return registered, refused.Load(), err
 }

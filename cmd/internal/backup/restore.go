@@ -78,6 +78,7 @@ cluster keeps running, with a cluster file that has rehearsal = true in its tier
 			return o.run(cmd, args)
 		},
 	}
+
 	o.settings.AddFile(cmd)
 	cmd.MarkFlagRequired("config")
 	cmd.Flags().StringVar(&o.group, "group", "", "broker `GROUP` in the cluster file (default: the only one, or the one named in the backup)")
@@ -106,6 +107,7 @@ func (o *restoreCommand) run(cmd *cobra.Command, files []string) error {
 	}
 	ctx, stop := invocation.WithSignals(cmd.Context()) // nothing half-made stays
 	defer stop()
+
 	var all []restoration
 	var groups []*config.Broker
 	for _, name := range files { // nothing is written before all are checked
@@ -138,6 +140,7 @@ func (o *restoreCommand) run(cmd *cobra.Command, files []string) error {
 			return err
 		}
 	}
+
 	var results []restoreResult
 	for i, r := range all {
 		result, err := o.restore(cmd, c, r)
@@ -149,6 +152,7 @@ func (o *restoreCommand) run(cmd *cobra.Command, files []string) error {
 		}
 		results = append(results, result)
 	}
+
 	warnOfEmptyGroups(cmd, c, all[0].group.Peers[0].ID)
 	for _, r := range results {
 		fmt.Fprintf(cmd.OutOrStdout(), "start all nodes of %s now: %s\n", r.Group, strings.Join(r.Nodes, ", "))

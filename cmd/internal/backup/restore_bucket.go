@@ -96,9 +96,11 @@ func (o *restoreCommand) runFromBucket(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
+
 	ctx, stop := invocation.WithSignals(cmd.Context())
 	defer stop()
 	cmd.SetContext(ctx)
+
 	all, elsewhere, err := o.bucketGroups(cmd, c, store)
 	if err != nil {
 		return err
@@ -117,6 +119,7 @@ func (o *restoreCommand) runFromBucket(cmd *cobra.Command) error {
 		return err
 	}
 	warnOfOldTime(cmd, c, o.bucket.At)
+
 	results := bucketResults{Restored: []bucketResult{}}
 	for i, r := range all {
 		if r.prepared != nil {
@@ -132,6 +135,7 @@ func (o *restoreCommand) runFromBucket(cmd *cobra.Command) error {
 		r.print(cmd)
 		results.Restored = append(results.Restored, bucketResult{r.group.Name, r.member.Dir, r.result, nodesOf(r.group)})
 	}
+
 	o.printNextSteps(cmd, c, all, elsewhere)
 	return command.PrintJSON(cmd, results)
 }

@@ -39,6 +39,7 @@ The exit code is 0 if all backups are intact and 3 if one is not.`,
 			if err := tracker.Begin(cmd); err != nil {
 				return err
 			}
+
 			intact := []*content{}
 			var failures []error
 			for _, name := range args {
@@ -55,6 +56,7 @@ The exit code is 0 if all backups are intact and 3 if one is not.`,
 			if len(intact) == 0 {
 				return errors.Join(failures...)
 			}
+
 			printAll := func() {
 				for i, c := range intact {
 					if i > 0 {
@@ -69,6 +71,7 @@ The exit code is 0 if all backups are intact and 3 if one is not.`,
 			return errors.Join(append(failures, o.Print(cmd, contents{intact}, printAll))...)
 		},
 	}
+
 	o.Add(cmd)
 	tracker.AddFlag(cmd)
 	return cmd
@@ -100,6 +103,7 @@ func verify(ctx context.Context, tracker *progress.Tracker, name string, stdin i
 	if err != nil {
 		return nil, unusable(name, err)
 	}
+
 	v, part, m := &visitor{Replay: state.NewReplay()}, partOf(name), &b.Manifest
 	if saved := (verifyPoint{}); tracker.Load(part, &saved) {
 		if replay, err := state.ResumeReplay(saved.Replay); err == nil { // else all is read again
@@ -115,6 +119,7 @@ func verify(ctx context.Context, tracker *progress.Tracker, name string, stdin i
 	v.passed = func(end offset.Physical) error {
 		return tracker.Advance(ctx, name, part, int64(end-m.FirstPosition), int64(m.EndPosition-m.FirstPosition), point)
 	}
+
 	c, err := v.read(name, b)
 	if err != nil {
 		return nil, unusable(name, err)

@@ -57,6 +57,7 @@ topic.`,
 			return f.client.Connect(func(c *client.Client) error { return f.clean(cmd, c) })
 		},
 	}
+
 	f.client.Add(cmd, env)
 	f.output.Add(cmd)
 	flags := cmd.Flags()

@@ -33,6 +33,7 @@ func (f *cleanFlags) withoutApplications(cmd *cobra.Command, c *client.Client, f
 			unused.Groups = append(unused.Groups, group)
 		}
 	}
+
 	isOtherGroup := func(group string) bool {
 		return !slices.Contains(unused.Groups, group) && !benchname.IsGroup(group) && group != message.ToolsConsumerGroup
 	}

@@ -45,6 +45,7 @@ are refused. The exit code is 1 if one of the runs failed its delivery check.`,
 			return cmp.Or(f.write(cmd, merged), verdict(merged))
 		},
 	}
+
 	f.addFormats(cmd, "table", "json", "csv", "html")
 	return cmd
 }

@@ -59,6 +59,7 @@ meets --slo.`,
 		Args: command.Usage(cobra.ExactArgs(2)),
 		RunE: func(cmd *cobra.Command, names []string) error { return f.run(cmd, names) },
 	}
+
 	flags, s := cmd.Flags(), &f.settings
 	for i, letter := range sideLetters {
 		f.clients[i].AddSide(cmd, env, letter)
@@ -87,6 +88,7 @@ func (f *versusFlags) run(cmd *cobra.Command, names []string) (err error) {
 	if err := f.parse(); err != nil {
 		return err
 	}
+
 	v := &bench.Versus{
 		Command:     append([]string{"raftmq"}, f.env.Args[1:]...),
 		Started:     started,
@@ -104,6 +106,7 @@ func (f *versusFlags) run(cmd *cobra.Command, names []string) (err error) {
 			fmt.Fprintf(cmd.ErrOrStderr(), "%6v  %s\n", time.Since(started).Round(time.Second), line)
 		}
 	}
+
 	defer collectRarely(f.env.Environ)()
 	ctx, cancel := command.WhileWritable(cmd.Context())
 	defer cancel()
@@ -111,6 +114,7 @@ func (f *versusFlags) run(cmd *cobra.Command, names []string) (err error) {
 	if err = v.Do(ctx); client.IsUnauthorized(err) {
 		err = fmt.Errorf("%w\neach cluster needs a user who may create and delete topics and consumer groups: use a context, or --a-access-key and --b-access-key", err)
 	}
+
 	if len(v.Results()) > 0 {
 		err = errors.Join(err, f.write(cmd, v))
 	} else if err == nil {

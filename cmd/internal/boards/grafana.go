@@ -129,6 +129,7 @@ func writeDashboard(out io.Writer) error {
 			choice("broker_group", "Broker group", `{`+chosenReleases+`, cluster=~"$cluster"}`),
 		}},
 	}
+
 	y := 0
 	for _, r := range dashboardRows {
 		d.add(shownPanel{
@@ -140,6 +141,7 @@ func writeDashboard(out io.Writer) error {
 		})
 		y = d.addRow(r.panels, y+1)
 	}
+
 	e := json.NewEncoder(out)
 	e.SetEscapeHTML(false)
 	e.SetIndent("", "  ")

@@ -18,6 +18,7 @@ func newGenerate(env command.Environment) *cobra.Command {
 		var format string
 		cmd.Flags().StringVarP(&format, "output", "o", "", "output `FORMAT`: json (default: the format that the tool expects)")
 		command.CompleteFlag(cmd, "output", "json")
+
 		run := cmd.RunE
 		cmd.RunE = func(cmd *cobra.Command, args []string) error {
 			if format == "" {
@@ -42,6 +43,7 @@ func newGenerate(env command.Environment) *cobra.Command {
 			return command.PrintJSON(cmd, document)
 		}
 	}
+
 	generate.AddCommand(haproxy.New(env), newMan())
 	return generate
 }

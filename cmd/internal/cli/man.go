@@ -56,6 +56,7 @@ func manPage(c *cobra.Command) string {
 			fmt.Fprintf(&page, ".SH %s\n%s", title, body)
 		}
 	}
+
 	section("NAME", roffLine(manName(c)+" - "+c.Short))
 	if c.HasSubCommands() {
 		section("SYNOPSIS", roffLine(c.CommandPath()+" COMMAND [flags]"))
@@ -63,6 +64,7 @@ func manPage(c *cobra.Command) string {
 		section("SYNOPSIS", roffLine(c.UseLine()))
 	}
 	section("DESCRIPTION", roffText(cmp.Or(c.Long, c.Short+".")))
+
 	var commands, options string
 	for _, sub := range subcommands(c) {
 		commands += roffItem(manName(sub)+"(1)", sub.Short)
@@ -74,6 +76,7 @@ func manPage(c *cobra.Command) string {
 			options += roffLine(strings.TrimSpace(line))
 		}
 	}
+
 	section("COMMANDS", commands)
 	section("OPTIONS", options)
 	section("EXAMPLES", roffText(c.Example))

@@ -65,6 +65,7 @@ complete, the command takes the steps itself and must keep running.`,
 			})
 		},
 	}
+
 	o.client.Add(cmd, env)
 	flags := cmd.Flags()
 	flags.DurationVar(&o.retirer.Patience, "wait", 10*time.Minute, "maximum time that each step waits for consumers and broker groups")
@@ -86,12 +87,14 @@ func (o *retireCommand) run(cmd *cobra.Command) error {
 		fmt.Fprintf(cmd.OutOrStdout(), "broker group %s is active\n", r.Group)
 		return nil
 	}
+
 	checking, cancel := command.WithTimeout(cmd.Context(), o.client.Timeout)
 	defer cancel()
 	if err := r.Check(checking); err != nil {
 		return err
 	}
 	o.warnOfLoss(checking, cmd)
+
 	question := "Retire broker group " + r.Group + " for good?"
 	if r.Force {
 		question += " The messages that it has not delivered will be lost. So will its backup in the bucket, if it has one, after tier.delete_delay."
@@ -99,6 +102,7 @@ func (o *retireCommand) run(cmd *cobra.Command) error {
 	if !o.yes && !command.Confirm(cmd.InOrStdin(), cmd.ErrOrStderr(), question) {
 		return command.Usagef("nothing changed; answer y, or add --yes")
 	}
+
 	ctx, cancel := invocation.WithSignals(cmd.Context())
 	defer cancel()
 	if err := r.Run(ctx); errors.Is(err, placement.ErrContinues) {

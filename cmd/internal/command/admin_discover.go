@@ -30,11 +30,13 @@ func (a *Admin) discover(ctx context.Context, credentials *console.Credentials) 
 	if err != nil {
 		return nil, err
 	}
+
 	confirmed, failures := confirmPorts(ctx, ports, credentials)
 	if len(confirmed) == 0 {
 		return nil, errors.Join(fmt.Errorf("no admin port was found through NameServer %s:\n  %s\nspecify one with --admin HOST:PORT, or a cluster file with -c",
 			a.nameServers(), strings.Join(failures, "\n  ")), a.skipped)
 	}
+
 	found := credentials.LookAt(ctx, confirmed)
 	if len(found.Members) == 0 {
 		return nil, a.unanswered(found)
@@ -84,6 +86,7 @@ func registeredPorts(ctx context.Context, f *Client, cluster string, timeout tim
 		if names, err = c.Admin().Absent(listCtx, cluster); err != nil {
 			return err
 		}
+
 		var brokers []string
 		for i := range groups {
 			names = append(names, groups[i].Name)
@@ -92,6 +95,7 @@ func registeredPorts(ctx context.Context, f *Client, cluster string, timeout tim
 		if len(brokers) == 0 {
 			return errors.New("no broker is registered; specify an admin port with --admin HOST:PORT")
 		}
+
 		found := make([]adminPort, len(brokers))
 		var wg sync.WaitGroup
 		for i, broker := range brokers {

@@ -195,6 +195,7 @@ func (f *Client) Connect(do func(c *client.Client) error) error {
 	if f.Namesrv == "" {
 		expected = to.groups
 	}
+
 	login, err := f.Login()
 	if err != nil {
 		return err
@@ -206,6 +207,7 @@ func (f *Client) Connect(do func(c *client.Client) error) error {
 	if dial = f.Env.Bind(dial); dial == nil {
 		dial = new(plainDialer).dial
 	}
+
 	c, err := client.New(client.Options{
 		NameServers:    []string{addresses},
 		Dial:           dial,
@@ -220,6 +222,7 @@ func (f *Client) Connect(do func(c *client.Client) error) error {
 		return Usagef("%w (%s)", err, from)
 	}
 	defer c.Close()
+
 	addresses = strings.Join(c.NameServers(), ";")
 	var own *ExitError
 	var answer *client.ResponseError

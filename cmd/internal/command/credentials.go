@@ -70,6 +70,7 @@ func (c *Credentials) Load(environ []string) (l Login, err error) {
 			return Login{}, Usagef("--%ssecret-key-file: %w", c.prefix, err)
 		}
 	}
+
 	switch {
 	case l.AccessKey != "" && l.SecretKey != "":
 		return l, nil
@@ -78,6 +79,7 @@ func (c *Credentials) Load(environ []string) (l Login, err error) {
 	case l.SecretKey != "":
 		return Login{}, Usagef("a password is set but no user: set %s, or use --%saccess-key USER", accessKeyVariable, c.prefix)
 	}
+
 	if home := invocation.EnvValue(environ, "ROCKETMQ_HOME"); home != "" {
 		if l, err = toolsLogin(filepath.Join(home, "conf", "tools.yml")); l.missing != "" && c.stderr != nil {
 			fmt.Fprintln(c.stderr(), "warning:", l.missing)
@@ -98,6 +100,7 @@ func toolsLogin(file string) (Login, error) {
 	if err != nil {
 		return Login{}, err
 	}
+
 	var tools struct {
 		AccessKey string         `yaml:"accessKey"`
 		SecretKey string         `yaml:"secretKey"`
@@ -115,6 +118,7 @@ func toolsLogin(file string) (Login, error) {
 	if tools.AccessKey+tools.SecretKey == "" && len(tools.Others) == 0 {
 		return Login{}, nil
 	}
+
 	wanted := "accessKey"
 	if tools.AccessKey != "" {
 		wanted = "secretKey"

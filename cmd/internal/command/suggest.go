@@ -33,6 +33,7 @@ func SuggestFrom(c *client.Client, kind client.ObjectKind, name string) string {
 func Names(c *client.Client, kind client.ObjectKind) (names []string) {
 	ctx, cancel := WithTimeout(context.Background(), suggestTimeout)
 	defer cancel()
+
 	switch kind {
 	case client.ObjectTopic:
 		names, _ = c.Admin().Topics(ctx)
@@ -58,6 +59,7 @@ func Names(c *client.Client, kind client.ObjectKind) (names []string) {
 			names = slices.AppendSeq(absent, maps.Keys(info.BrokerAddrTable))
 		}
 	}
+
 	slices.Sort(names)
 	return names
 }

@@ -39,6 +39,7 @@ certificate, and also writes NAME.p12 for Java.`,
 					return err
 				}
 			}
+
 			authority, err := tlsport.LoadAuthority(filepath.Join(dir, "ca.pem"), filepath.Join(dir, "ca.key"))
 			if err != nil {
 				return fmt.Errorf("%w\nuse --dir to specify the directory that config init --tls created", err)
@@ -51,6 +52,7 @@ certificate, and also writes NAME.p12 for Java.`,
 			if err := writeCertificate(dir, authority, name, hosts); err != nil {
 				return err
 			}
+
 			base := filepath.Join(dir, name)
 			result := issued{Certificate: base + ".pem", Key: base + ".key", KeyStore: base + ".p12", Hosts: hosts}
 			whose := "for a client"
@@ -61,6 +63,7 @@ certificate, and also writes NAME.p12 for Java.`,
 			return command.PrintJSON(cmd, result)
 		},
 	}
+
 	cmd.Flags().StringVar(&dir, "dir", certificatesDir, "`DIRECTORY` of the CA; the new files are written there")
 	cmd.Flags().StringSliceVar(&hosts, "hosts", nil, "`HOSTS` (names or IP addresses) of the node")
 	return command.WithJSON(cmd)

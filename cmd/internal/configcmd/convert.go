@@ -38,6 +38,7 @@ readable only by its owner (chmod 600). For production, use raftmq config init -
 			if err != nil {
 				return err
 			}
+
 			printWarnings(cmd, result)
 			if dir := result.Config.DataDir; !isFitForData(dir) {
 				fmt.Fprintf(cmd.ErrOrStderr(), "warning: data_dir is %s, which is temporary or closed to the systemd service; change it in the file\n", command.Plain(dir))
@@ -53,6 +54,7 @@ readable only by its owner (chmod 600). For production, use raftmq config init -
 			return err
 		},
 	}
+
 	cmd.Flags().StringVarP(&format, "output", "o", "hcl", "`FORMAT` of the cluster file: hcl or yaml; json prints the configuration and the remarks for scripts")
 	cmd.Flags().StringSliceVar(&o.Hosts, "hosts", nil, "`HOSTS` of the brokers whose files do not set brokerIP1, in file order")
 	command.CompleteFlag(cmd, "output", "hcl", "yaml", "json")

@@ -55,6 +55,7 @@ not write, or that you have changed.`,
 					return command.Usagef("--join: %w", err)
 				}
 			}
+
 			var result prepared
 			var err error
 			if remove {
@@ -62,6 +63,7 @@ not write, or that you have changed.`,
 			} else {
 				result, err = writeFolders(cmd, args[0], args[1:], join)
 			}
+
 			if len(result.Deleted) > 0 {
 				fmt.Fprintf(cmd.OutOrStdout(), "deleted %s\n", strings.Join(result.Deleted, ", "))
 			}
@@ -74,6 +76,7 @@ not write, or that you have changed.`,
 			return command.PrintJSON(cmd, result)
 		},
 	}
+
 	cmd.Flags().StringSliceVar(&join, "join", nil, "Raft `ADDRESSES` through which an added node finds the cluster")
 	cmd.Flags().BoolVar(&remove, "remove", false, "delete the folder of a node that has left the cluster")
 	return command.WithJSON(cmd)
@@ -102,6 +105,7 @@ func writeFolders(cmd *cobra.Command, file string, nodes, join []string) (result
 		fmt.Fprintf(cmd.ErrOrStderr(), "warning: these may mean something else on the machines: %s\n"+
 			"write paths relative to the cluster file, and set variables in /etc/raftmq/variables.env\n", strings.Join(parts, ", "))
 	}
+
 	c, root := &loaded.WithLayout(nil).Config, filepath.Join(filepath.Dir(file), foldersDir)
 	record, err := readFolderRecord(root)
 	if err != nil {
@@ -111,6 +115,7 @@ func writeFolders(cmd *cobra.Command, file string, nodes, join []string) (result
 	if len(nodes) == 0 {
 		nodes, gone = currentNodes(c, record)
 	}
+
 	contents := map[string][]folderFile{}
 	for _, node := range nodes {
 		if err := config.CheckForm("name", node); err != nil {
@@ -132,6 +137,7 @@ func writeFolders(cmd *cobra.Command, file string, nodes, join []string) (result
 			}
 		}
 	}
+
 	if err := os.MkdirAll(root, 0o700); err != nil {
 		return result, err
 	}

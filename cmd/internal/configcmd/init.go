@@ -105,6 +105,7 @@ Without FILE, the cluster file is printed with the secrets inline.`,
 			} else if o.image != "" {
 				return command.Usagef("--image requires --kubernetes")
 			}
+
 			if len(o.hosts) == 1 && o.template == nil && !cmd.Flags().Changed("groups") {
 				o.groups = 1
 			}
@@ -117,6 +118,7 @@ Without FILE, the cluster file is printed with the secrets inline.`,
 			if !cmd.Flags().Changed("compact") {
 				o.compact = o.secure && !o.full && !o.groupsDiffer()
 			}
+
 			o.tls = o.tls || o.secure
 			if len(args) == 0 && o.secure {
 				return command.Usagef("--secure requires the FILE argument, because the certificates are written next to the cluster file")
@@ -127,12 +129,14 @@ Without FILE, the cluster file is printed with the secrets inline.`,
 			if len(args) == 0 && o.tls {
 				return command.Usagef("--tls requires the FILE argument, because the certificates are written next to the cluster file")
 			}
+
 			if len(args) == 0 {
 				return o.printTo(cmd)
 			}
 			return o.writeTo(cmd, args[0])
 		},
 	}
+
 	cmd.Flags().StringSliceVar(&o.hosts, "hosts", []string{"10.0.0.10", "10.0.0.11", "10.0.0.12"}, "`HOSTS`, one for each node")
 	cmd.Flags().StringSliceVar(&o.floating, "floating", nil, "floating `ADDRESSES` for clients: one unused IPv4 address for each host")
 	cmd.Flags().StringSliceVar(&o.from, "from", nil, "take the broker groups and settings from these `FILES` of RocketMQ's brokers")
@@ -234,10 +238,12 @@ func (o *configInitCommand) cluster() config.Config {
 	if o.groups > 1 || c.Floating.Enabled {
 		c.Namesrv.Doors = 0
 	}
+
 	oneMachine := !slices.ContainsFunc(o.hosts, func(host string) bool { return !config.IsLoopback(host) })
 	if !oneMachine {
 		c.Admin.Listen = ":8082" // commands on one machine must reach the admin ports of the others
 	}
+
 	nodesOn := map[string]int{}
 	for i, host := range o.hosts {
 		machine := host
@@ -265,6 +271,7 @@ func (o *configInitCommand) cluster() config.Config {
 			c.Brokers[g].Peers = append(c.Brokers[g].Peers, peer)
 		}
 	}
+
 	o.useBalancer(&c)
 	return c
 }
@@ -331,6 +338,7 @@ func (o *configInitCommand) writeTo(cmd *cobra.Command, file string) error {
 	if format != "hcl" && format != "yaml" {
 		return command.Usagef("%s: the name of a configuration file must end in .hcl, .yaml or .yml", file)
 	}
+
 	c := o.clusterWithFiles()
 	if o.secure {
 		dir := filepath.Join(filepath.Dir(file), certificatesDir)
@@ -344,6 +352,7 @@ func (o *configInitCommand) writeTo(cmd *cobra.Command, file string) error {
 	if problems := c.Validate(); len(problems) > 0 {
 		return problems
 	}
+
 	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 		return err
 	}
@@ -361,6 +370,7 @@ func (o *configInitCommand) writeTo(cmd *cobra.Command, file string) error {
 			return err
 		}
 	}
+
 	fmt.Fprintf(cmd.OutOrStdout(), "wrote %s, and %s and %s beside it\n", file, strings.Join(secrets[:len(secrets)-1], ", "), secrets[len(secrets)-1])
 	if !cmd.Flags().Changed("hosts") {
 		fmt.Fprintf(cmd.OutOrStdout(), "its hosts are examples (%s): replace them, or create the file with --hosts\n", strings.Join(o.hosts, ", "))

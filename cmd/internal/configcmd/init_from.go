@@ -38,6 +38,7 @@ func (o *configInitCommand) readTemplate(cmd *cobra.Command) error {
 	case !given("hosts") && !given("kubernetes"):
 		return command.Usagef("--from requires --hosts, the machines of the new cluster")
 	}
+
 	files, err := readBrokerFiles(o.from)
 	if err != nil {
 		return err
@@ -46,11 +47,13 @@ func (o *configInitCommand) readTemplate(cmd *cobra.Command) error {
 		return err
 	}
 	printWarnings(cmd, &o.template.Result)
+
 	old := &o.template.Config
 	o.name = old.Brokers[0].Name
 	if !given("groups") {
 		o.groups = len(old.Brokers)
 	}
+
 	switch {
 	case o.groups < len(old.Brokers):
 		return command.Usagef("--groups %d: the files have %d broker groups; leave out the files of those that you do not want", o.groups, len(old.Brokers))
@@ -63,6 +66,7 @@ func (o *configInitCommand) readTemplate(cmd *cobra.Command) error {
 		return nil
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "data_dir is %s, and %d comments in the file say what differs from RocketMQ\n", o.dataDir, len(o.template.Remarks))
+
 	switch {
 	case given("data-dir"):
 	case o.dataDir != old.DataDir:

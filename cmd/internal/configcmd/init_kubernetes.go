@@ -85,6 +85,7 @@ func (o *configInitCommand) writeRelease(cmd *cobra.Command, args []string) erro
 			return fmt.Errorf("%s exists; move it away, or use another directory (%w)", name, fs.ErrExist)
 		}
 	}
+
 	hosts := r.hosts()
 	if cmd.Flags().Changed("hosts") {
 		hosts = append(hosts, o.hosts...)
@@ -94,6 +95,7 @@ func (o *configInitCommand) writeRelease(cmd *cobra.Command, args []string) erro
 	if err != nil {
 		return err
 	}
+
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
@@ -110,6 +112,7 @@ func (o *configInitCommand) writeRelease(cmd *cobra.Command, args []string) erro
 	if err := errors.Join(vfs.WriteNew(result.Manifest, manifest, 0o600), vfs.WriteNew(file, append([]byte(o.remarks()), values...), 0o644)); err != nil {
 		return err
 	}
+
 	fmt.Fprintf(cmd.OutOrStdout(), `wrote %[1]s, which has no secret, and %[2]s. Keep all other files safe, and out of version control
 to install the cluster:
   kubectl apply -f %[2]s

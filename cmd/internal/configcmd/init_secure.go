@@ -58,6 +58,7 @@ func saveContext(environ []string, file string, c *config.Config) (name, former 
 	if err != nil {
 		return "", "", err
 	}
+
 	added := command.Context{
 		Namesrv:       strings.Join(c.Namesrv.Addrs, ";"),
 		Admin:         command.AdminAddresses(c),
@@ -67,6 +68,7 @@ func saveContext(environ []string, file string, c *config.Config) (name, former 
 		TLSCA:         filepath.Join(dir, c.TLS.CAFile),
 		AdminTLS:      true,
 	}
+
 	base := notInName.ReplaceAllString(strings.TrimSuffix(filepath.Base(file), filepath.Ext(file)), "_")
 	name = base
 	for n := 2; ; n++ {
@@ -75,6 +77,7 @@ func saveContext(environ []string, file string, c *config.Config) (name, former 
 		}
 		name = fmt.Sprint(base, "-", n)
 	}
+
 	if all.ByName == nil {
 		all.ByName = map[string]command.Context{}
 	}

@@ -46,11 +46,13 @@ for it is in /etc/fstab but is not mounted, or if anyone but root can change the
 			if _, err := fmt.Sscan(owner.Uid+" "+owner.Gid, &h.uid, &h.gid); err != nil {
 				return command.Usagef("user %s has no numeric id", args[1])
 			}
+
 			file := config.FindFile(args[0])
 			c, err := config.Load(config.Source{File: file, Env: env.Environ, AnyNode: true})
 			if err != nil {
 				return err
 			}
+
 			err = h.giveFiles(file, &c.Config)
 			if data {
 				err = errors.Join(err, h.giveDataDir(c.DataDir, file))
@@ -61,6 +63,7 @@ for it is in /etc/fstab but is not mounted, or if anyone but root can change the
 			return command.PrintJSON(cmd, h)
 		},
 	}
+
 	cmd.Flags().BoolVar(&data, "with-data", false, "also create data_dir")
 	return command.WithJSON(cmd)
 }
@@ -72,6 +75,7 @@ func (h *handover) giveFiles(file string, c *config.Config) error {
 		return err
 	}
 	defer dir.Close()
+
 	paths := []string{file}
 	for _, node := range append(c.Nodes(), c.Node, config.NameServerNode) {
 		paths = append(paths, namedFiles(c, node)...)
@@ -82,6 +86,7 @@ func (h *handover) giveFiles(file string, c *config.Config) error {
 			names[name] = true
 		}
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		info, missing := dir.Stat(name)
 		if missing != nil || !isPrivate(info) || command.IsOwnedBy(info, h.uid) {

@@ -52,6 +52,7 @@ func newList(env command.Environment) *cobra.Command {
 			return output.Print(cmd, contexts, func() { command.Table(cmd.OutOrStdout(), rows) })
 		},
 	}
+
 	output.Add(cmd)
 	return cmd
 }

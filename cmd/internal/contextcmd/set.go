@@ -60,6 +60,7 @@ whose NAMESRV_ADDR names a NameServer that the context does not have.`,
 			})
 		},
 	}
+
 	cmd.Flags().StringVarP(&given.Namesrv, "namesrv", "n", "", "NameServer `ADDRESSES`, separated by ;")
 	cmd.Flags().StringSliceVar(&given.Admin, "admin", nil, "`ADDRESSES` of any admin ports of the cluster")
 	cmd.Flags().StringVar(&given.AccessKey, "access-key", "", "`USER` to authenticate as")
@@ -85,6 +86,7 @@ func merge(cmd *cobra.Command, c, given *command.Context) error {
 	if cmd.Flags().Changed("access-key") {
 		c.AccessKey = given.AccessKey
 	}
+
 	for _, f := range fileFlags {
 		if !cmd.Flags().Changed(f.name) {
 			continue

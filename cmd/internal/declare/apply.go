@@ -53,6 +53,7 @@ messages that connected consumers still have to read need --allow-loss or --yes.
 		Example: "  raftmq apply -f shop.yaml --dry-run\n  raftmq apply -f topics.hcl -f users.hcl --prune",
 		RunE:    func(cmd *cobra.Command, _ []string) error { return o.run(cmd) },
 	}
+
 	o.add(cmd, env)
 	cmd.Flags().StringArrayVarP(&o.files, "file", "f", nil, "YAML or HCL `FILE`, or - for standard input; may be repeated")
 	cmd.MarkFlagFilename("file", "yaml", "yml", "hcl")
@@ -83,11 +84,13 @@ func (o *applyCommand) run(cmd *cobra.Command) error {
 	if o.prune && !f.scoped {
 		fmt.Fprintln(cmd.ErrOrStderr(), "warning: the file has no scope, so --prune covers the whole cluster; a line such as scope: [shop-*] limits it")
 	}
+
 	return o.Connect(func(c *client.Client) error {
 		p, err := o.plan(cmd, c, f)
 		if err != nil {
 			return err
 		}
+
 		r := result{p.changes(), p.unchanged, p.undeclared, o.dry}
 		for _, c := range r.Changes {
 			if _, err := fmt.Fprintln(cmd.OutOrStdout(), command.Plain(c.String())); err != nil {
@@ -97,6 +100,7 @@ func (o *applyCommand) run(cmd *cobra.Command) error {
 		for _, warning := range p.warnings {
 			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", warning)
 		}
+
 		if !o.dry {
 			asks := o.prune && r.count(actionDelete) > 0 && !o.yes && command.IsTerminal(cmd.InOrStdin())
 			if asks && !command.Confirm(cmd.InOrStdin(), cmd.ErrOrStderr(), "Apply these changes, and delete what is marked with -?") {

@@ -108,6 +108,7 @@ func (p *plan) planOverrides(ctx context.Context) error {
 	if err := p.readOverrides(ctx, false); err != nil || p.file.Overrides == nil {
 		return err
 	}
+
 	wanted := p.wantedOverrides()
 	changed := table[string]{} // by broker group and then by key; "" removes the setting
 	for _, g := range sortedKeys(p.addrs) {
@@ -129,6 +130,7 @@ func (p *plan) planOverrides(ctx context.Context) error {
 	if len(changed) == 0 {
 		return nil
 	}
+
 	_, err := check(ctx, p, []table[string]{changed}, func(g string, _ []table[string]) admin.ChangeCheck {
 		return admin.ChangeCheck{Access: true, Overrides: changed[g]}
 	})
@@ -174,11 +176,13 @@ func (p *plan) planOverride(ctx context.Context, g, key, value string) error {
 	if isRetention && value != "" && (isUnlimited || !slices.ContainsFunc(p.file.Topics, exceeds)) {
 		when, p.retentionFits[g] = putRetention, true
 	}
+
 	p.add(when, func(ctx context.Context) error {
 		return p.retry(ctx, func(ctx context.Context) error {
 			return admin.Request(protocol.CodeUpdateBrokerConfig, nil, []byte(key+"="+value))(ctx, leader)
 		})
 	}, valueChange(kindOverride, key+" in "+g, p.overrides[key][g], value))
+
 	if !isRetention || isUnlimited {
 		return nil
 	}

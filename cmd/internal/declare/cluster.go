@@ -104,6 +104,7 @@ func (f *flags) read(ctx context.Context, via *client.Client) (*cluster, error) 
 		implicitTopics: table[protocol.TopicConfig]{},
 		implicitGroups: table[protocol.SubscriptionGroupConfig]{},
 	}
+
 	if err := c.retry(ctx, c.findBrokers); err != nil {
 		return nil, err
 	}

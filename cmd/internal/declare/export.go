@@ -66,6 +66,7 @@ func (o *exportCommand) run(cmd *cobra.Command) (err error) {
 			return command.Usagef("--scope: %w", err)
 		}
 	}
+
 	return o.Connect(func(via *client.Client) error {
 		c, err := o.read(cmd.Context(), via)
 		if err != nil {
@@ -75,6 +76,7 @@ func (o *exportCommand) run(cmd *cobra.Command) (err error) {
 		if err != nil {
 			return err
 		}
+
 		text := config.EncodeDocument(o.format, exported)
 		if o.format != "json" {
 			_, err = cmd.OutOrStdout().Write(text)
@@ -125,6 +127,7 @@ func (o *exportCommand) export(cmd *cobra.Command, c *cluster, s scope) (file, e
 	if err := c.readKV(ctx, append(c.namespaces, orderNamespace)); err != nil {
 		warn(cmd, "the entries of mqadmin updateKvConfig and updateOrderConf may be left out: %v", err)
 	}
+
 	f := file{
 		Scope:  o.entries,
 		Topics: blocks(cmd, kindTopic, topics, c.exportTopic),
@@ -146,6 +149,7 @@ func (o *exportCommand) export(cmd *cobra.Command, c *cluster, s scope) (file, e
 		}
 		return !c.hasSubject(q.Subject)
 	})
+
 	if o.entries == nil {
 		f.Overrides, f.KV = c.exportOverrides(cmd.ErrOrStderr()), c.exportKV(cmd, o.format)
 	}

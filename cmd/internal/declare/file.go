@@ -125,6 +125,7 @@ func (v *validation) join(parts []file) *declaration {
 			s = declared
 		}
 		v.validate(&f, s)
+
 		for kind, listed := range map[string]bool{kindTopic: f.Topics != nil, kindGroup: f.Groups != nil, kindUser: f.Users != nil, kindQuota: f.Quotas != nil} {
 			if listed {
 				d.manages[kind] = append(d.manages[kind], s...)
@@ -150,6 +151,7 @@ func (v *validation) validate(f *file, s scope) {
 		}
 		v.seen[kind+" "+name] = true
 	}
+
 	for i, t := range f.Topics {
 		f.Topics[i].validate(v.report)
 		claim(t.At, "name", kindTopic, t.Name, "Topic:"+t.Name)
@@ -174,6 +176,7 @@ func (v *validation) validate(f *file, s scope) {
 	for i := range f.KV {
 		f.KV[i].validate(v.report)
 	}
+
 	for key, listed := range map[string]bool{kindOverride: f.Overrides != nil, kindKV: f.KV != nil} {
 		v.report(f.At, key, unless(!listed || f.Scope == nil, "it affects the whole cluster, so it needs a file without a scope"))
 	}

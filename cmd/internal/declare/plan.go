@@ -245,6 +245,7 @@ func (p *plan) planGroups(ctx context.Context) error {
 			wanted = append(wanted, c)
 		}
 	}
+
 	results, err := check(ctx, p, wanted, func(g string, some []protocol.SubscriptionGroupConfig) admin.ChangeCheck {
 		return admin.ChangeCheck{Groups: p.groupRequests(g, some)}
 	})
@@ -253,8 +254,10 @@ func (p *plan) planGroups(ctx context.Context) error {
 			wanted[i].Attributes = stored
 		}
 	}
+
 	wanted = slices.DeleteFunc(wanted, func(c protocol.SubscriptionGroupConfig) bool { return p.groupChange(c).isEmpty() })
 	p.unchanged += len(p.file.Groups) - len(wanted)
+
 	for some := range slices.Chunk(wanted, listSize) {
 		var changes []*change
 		for _, c := range some {

@@ -32,7 +32,9 @@ func (p *plan) planUsers(ctx context.Context) error {
 		checks = append(checks, admin.UserCheck{Name: name})
 		p.addEverywhere(deleteAccess, admin.DeleteUser(name), &change{Action: actionDelete, Kind: kindUser, Name: name})
 	}
+
 	results, err := check(ctx, p, checks, func(_ string, some []admin.UserCheck) admin.ChangeCheck { return admin.ChangeCheck{Users: some} })
+
 	for _, u := range p.file.Users {
 		for g := range p.users[u.Name] {
 			if u.hasPassword() && !results[g].SamePassword[u.Name] {

@@ -42,6 +42,7 @@ func (p *plan) planTopics(ctx context.Context) error {
 			requests: map[string]protocol.TopicConfig{},
 		})
 	}
+
 	var active []string
 	err := p.retry(ctx, func(ctx context.Context) (err error) {
 		active, err = p.ActiveGroups(ctx, all[0].Name)
@@ -53,9 +54,11 @@ func (p *plan) planTopics(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	all = slices.DeleteFunc(all, func(t *topicPlan) bool { return len(t.requests) == 0 })
 	p.unchanged += len(p.file.Topics) - len(all)
 	p.addTopicSteps(all)
+
 	fresh := map[string]int{}
 	for _, t := range all {
 		for g := range t.requests {
@@ -137,6 +140,7 @@ func (p *plan) planTopic(ctx context.Context, t *topicPlan, active []string) err
 		p.refuse(t.subject(), "name", "the brokers manage this topic")
 		return nil
 	}
+
 	layout := p.layout(t.Name)
 	for _, g := range t.BrokerGroups {
 		if _, has := layout[g]; !has && !slices.Contains(active, g) {
@@ -148,6 +152,7 @@ func (p *plan) planTopic(ctx context.Context, t *topicPlan, active []string) err
 	if wanted == nil {
 		wanted = active
 	}
+
 	// An ordered topic has no queues until its creation is complete.
 	old, exists := p.topics.first(t.Name)
 	isUnfinished := exists && t.isOrdered() && layout.Total() == 0 && old.ReadQueueNums == 0
@@ -155,6 +160,7 @@ func (p *plan) planTopic(ctx context.Context, t *topicPlan, active []string) err
 		p.planNewTopic(t, wanted)
 		return nil
 	}
+
 	if !p.keepsPlacement(t, layout) {
 		return nil
 	}
@@ -180,6 +186,7 @@ func (p *plan) planNewTopic(t *topicPlan, groups []string) {
 	shown := *t.topic
 	shown.OrderConf = nil // it is a change of its own
 	t.change.compare(topic{}, shown)
+
 	layout, queues := topicattr.Layout{}, defaultQueues
 	if belongsToGroup(t.Name) {
 		queues = p.usualQueues(t.Name)
@@ -194,6 +201,7 @@ func (p *plan) planNewTopic(t *topicPlan, groups []string) {
 	} else if first.ReadQueueNums < first.WriteQueueNums {
 		p.loses(t.subject(), "read_queues", "consumers would not read all write queues")
 	}
+
 	switch {
 	case belongsToGroup(t.Name): // it has no placement
 	case t.LogicalQueues > 0:
@@ -249,6 +257,7 @@ func (p *plan) planTopicUpdate(ctx context.Context, t *topicPlan, g string, layo
 		}
 		c.ReadQueueNums = valueOr(t.ReadQueues, c.ReadQueueNums)
 	}
+
 	before := topicOf(old)
 	if !t.change.compare(before, topicOf(c)) {
 		return nil
@@ -258,6 +267,7 @@ func (p *plan) planTopicUpdate(ctx context.Context, t *topicPlan, g string, layo
 		p.refuse(t.subject(), "queues", "it is ordered, and other queues would move its keys; use raftmq topic resize")
 		return nil
 	}
+
 	was, is := topicattr.RetentionOf(old.Attributes), topicattr.RetentionOf(c.Attributes)
 	c.Attributes = attributeChanges(before.config().Attributes, c.Attributes)
 	t.requests[g] = c
@@ -266,6 +276,7 @@ func (p *plan) planTopicUpdate(ctx context.Context, t *topicPlan, g string, layo
 			return err
 		}
 	}
+
 	if c.ReadQueueNums >= max(old.ReadQueueNums, c.WriteQueueNums) && c.Perm&protocol.PermRead != 0 {
 		return nil
 	}
@@ -310,6 +321,7 @@ func (p *plan) planGrowth(ctx context.Context, t *topicPlan, layout topicattr.La
 	if len(added) == 0 {
 		return nil
 	}
+
 	var grows bool
 	run := p.putEach(t)
 	err := p.retry(ctx, func(ctx context.Context) (err error) {
@@ -327,6 +339,7 @@ func (p *plan) planGrowth(ctx context.Context, t *topicPlan, layout topicattr.La
 	if err == nil && !grows && t.BrokerGroups != nil {
 		p.refuse(t.subject(), "broker_groups", "queues in %s would move its keys; see raftmq topic resize --help", strings.Join(added, ", "))
 	}
+
 	if grows {
 		for _, g := range added {
 			c := t.newIn(g, layout[sortedKeys(layout)[0]])

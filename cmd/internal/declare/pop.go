@@ -70,6 +70,7 @@ func (p *plan) planPopModes(g *group) (changes bool) {
 		p.add(putSettings, func(ctx context.Context) error { return p.setMode(ctx, request) }, c)
 		changes = true
 	}
+
 	for _, m := range g.Pop {
 		old, exists := p.popModes[g.Name][m.Topic]
 		c := newChange(kindPop, g.Name+" "+m.Topic, exists)
@@ -82,6 +83,7 @@ func (p *plan) planPopModes(g *group) (changes bool) {
 			set(c, protocol.ModePop, m)
 		}
 	}
+
 	for _, old := range p.popModesOf(g.Name, p.willHave) {
 		if !slices.ContainsFunc(g.Pop, func(m popMode) bool { return m.Topic == old.Topic }) {
 			set(&change{

@@ -90,6 +90,7 @@ func (r *rule) validate(cmd *cobra.Command, report reporter) {
 		warn(cmd, "%s: %v", r.At.File(), unmatched)
 		return nil
 	}
+
 	pattern, err := access.ParsePattern(r.Resource)
 	report(r.At, "resource", err)
 	if err == nil {
@@ -97,6 +98,7 @@ func (r *rule) validate(cmd *cobra.Command, report reporter) {
 	}
 	report(r.At, "allow", unless((r.Allow == nil) != (r.Deny == nil), "a rule needs either allow or deny"))
 	r.Resource = pattern.String()
+
 	for key, names := range map[string]*[]string{"allow": &r.Allow, "deny": &r.Deny} {
 		if *names != nil {
 			actions, err := access.ParseActions(strings.Split(strings.Join(*names, ","), ","))
@@ -104,6 +106,7 @@ func (r *rule) validate(cmd *cobra.Command, report reporter) {
 			*names = lowerCase(actions.Names())
 		}
 	}
+
 	anywhere := r.From == nil
 	report(r.At, "from", unless(anywhere || (len(r.From) > 0 && !slices.Contains(r.From, "")), "it is empty; leave it out for all addresses"))
 	for i, text := range r.From {

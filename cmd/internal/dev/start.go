@@ -45,6 +45,7 @@ func (d *Cluster) Start(id string) error {
 		return err
 	}
 	defer log.Close()
+
 	program := d.Program
 	if program == "" {
 		if program, err = os.Executable(); err != nil {
@@ -54,9 +55,11 @@ func (d *Cluster) Start(id string) error {
 	if err := d.EnsureToken(); err != nil {
 		return err
 	}
+
 	cmd := exec.Command(program, d.CommandLine(id)...)
 	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = d.Dir, append(withoutSettings(d.Environ), d.tokenEnviron()...), log, log
 	osproc.Detach(cmd)
+
 	os.Remove(d.pidFile(id)) // of an earlier run
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("start %s: %w", id, err)

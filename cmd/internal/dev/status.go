@@ -82,6 +82,7 @@ func (d *Cluster) Status(ctx context.Context) Status {
 			s.Nodes = append(s.Nodes, n)
 		}
 	}
+
 	var wg sync.WaitGroup
 	for i := range s.Nodes {
 		wg.Go(func() {
@@ -93,6 +94,7 @@ func (d *Cluster) Status(ctx context.Context) Status {
 		})
 	}
 	wg.Wait()
+
 	if len(d.Config.Brokers) == 1 {
 		for i := range s.Nodes {
 			s.Nodes[i].Group = ""

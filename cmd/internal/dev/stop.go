@@ -112,6 +112,7 @@ func (d *Cluster) Wipe() error {
 	if d.load() == nil {
 		nodes = append(nodes, d.Config.Nodes()...)
 	}
+
 	paths := []string{d.Path("run"), d.Path("log")}
 	if d.File == ClusterFile { // else it is the user's
 		paths = append(paths, d.Path(SecretFile), d.Path(NamesrvSecretFile), d.Path(TokenFile), d.Path(ClusterFile))
@@ -124,6 +125,7 @@ func (d *Cluster) Wipe() error {
 	for _, n := range nodes {
 		paths = append(paths, d.Path(n))
 	}
+
 	for _, p := range append(paths, d.Path(stateFile)) { // last: it says whose directory this is
 		if err := os.RemoveAll(p); err != nil {
 			return err

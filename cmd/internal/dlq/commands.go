@@ -114,6 +114,7 @@ the destination cannot be searched. raftmq dlq export does not search, and is fa
 			})
 		},
 	}
+
 	f.add(cmd, env)
 	output.Add(cmd)
 	cmd.Flags().IntVar(&most, "count", 0, "stop after `N` dead letters")
@@ -150,6 +151,7 @@ raftmq topic produce --input json or --input csv sends the output again.`,
 			if mark && format != "csv" {
 				return command.Usagef("--bom requires -o csv")
 			}
+
 			return f.with(cmd, args[0], func(ctx context.Context, r deadletter.Reader) error {
 				out := bufio.NewWriter(cmd.OutOrStdout())
 				write := func(l *deadletter.Letter) error { return msgformat.NewEncoder(out).Encode(l) }
@@ -168,6 +170,7 @@ raftmq topic produce --input json or --input csv sends the output again.`,
 			})
 		},
 	}
+
 	f.add(cmd, env)
 	cmd.Flags().StringVarP(&format, "output", "o", "json", "output `FORMAT`: json or csv")
 	command.CompleteFlag(cmd, "output", "json", "csv")

@@ -53,6 +53,7 @@ To keep a copy, run raftmq dlq export first.`,
 			})
 		},
 	}
+
 	f.Add(cmd, env)
 	output.Add(cmd)
 	cmd.ValidArgsFunction = f.CompleteGroups()

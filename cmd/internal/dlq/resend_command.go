@@ -48,6 +48,7 @@ that were already resent, so it is safe to repeat; --again sends them anyway.`,
 			if s.ToTopic { // the queue of a key may be in another broker group than its dead letter
 				f.only = f.TakeBroker()
 			}
+
 			return f.with(cmd, args[0], func(ctx context.Context, r deadletter.Reader) error {
 				if err := r.LimitTo(ctx, f.only); err != nil {
 					return err
@@ -64,6 +65,7 @@ that were already resent, so it is safe to repeat; --again sends them anyway.`,
 			})
 		},
 	}
+
 	f.add(cmd, env)
 	output.Add(cmd)
 	cmd.Flags().StringVar(&to, "to", "group", "`WHO` receives them: group (only this consumer group) or topic (all subscribers)")
@@ -81,9 +83,11 @@ func report(ctx context.Context, s *deadletter.Resender, cmd *cobra.Command, out
 	if s.Dry && output.Format == "table" {
 		show = func(l *deadletter.Letter) error { return table.add(l) }
 	}
+
 	err := s.Run(ctx, show)
 	table.endPage()
 	out.Flush()
+
 	o := outcome{DryRun: s.Dry}
 	o.Sent, o.Before = s.Sent()
 	if done := (deadletter.Summary{Count: o.Sent, ToTopic: s.ToTopic}); o.Sent > 0 && !s.Dry {
@@ -97,6 +101,7 @@ func report(ctx context.Context, s *deadletter.Resender, cmd *cobra.Command, out
 	if err != nil {
 		return unfinished(s, o.Sent, err)
 	}
+
 	return output.Print(cmd, o, func() {
 		verb := "sent"
 		if s.Dry {

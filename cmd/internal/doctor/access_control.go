@@ -52,6 +52,7 @@ func judgeAccess(r *report, all []groupAccess) {
 		r.warn(checkSecurity, "the cluster", "authentication was not checked, because no member runs; it is off in a new cluster without admin.user",
 			"run raftmq doctor again after the start")
 	}
+
 	var closed, open []string
 	for _, g := range all {
 		switch {
@@ -75,6 +76,7 @@ func judgeAccess(r *report, all []groupAccess) {
 		}
 		open = append(open, g.name)
 	}
+
 	if len(closed) > 0 && len(open) > 0 {
 		r.warn(checkSecurity, "the cluster", fmt.Sprintf("broker groups disagree: rules are enforced in %s but not in %s, so a topic that spans them is open", strings.Join(closed, ", "), strings.Join(open, ", ")),
 			"create the same users and rules in all broker groups, then run raftmq acl on again")

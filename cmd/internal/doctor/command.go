@@ -60,6 +60,7 @@ The exit code is 3 if a check fails. Warnings do not affect it.`,
 			return nil
 		},
 	}
+
 	admin.Add(cmd, env)
 	output.Add(cmd)
 	cmd.Flags().StringVar(&node, "node", "", "this machine's `NODE` in the cluster file (default: detected from its addresses)")
@@ -75,6 +76,7 @@ func examine(cmd *cobra.Command, env command.Environment, admin *command.Admin, 
 	if err != nil {
 		return nil, err
 	}
+
 	if c == nil || len(admin.Addresses) > 0 {
 		found, err := admin.Look(cmd)
 		if err != nil {
@@ -98,6 +100,7 @@ func examine(cmd *cobra.Command, env command.Environment, admin *command.Admin, 
 		r.warn(checkSecurity, "the cluster", "the other ports and the secrets were not checked", "run raftmq doctor -c FILE without --admin on the machine of a node")
 		return r, nil
 	}
+
 	nodes, err := local(c, cmp.Or(node, invocation.EnvValue(env.Environ, "RAFTMQ_NODE"), c.Node))
 	if err != nil {
 		return nil, err
@@ -115,6 +118,7 @@ func examine(cmd *cobra.Command, env command.Environment, admin *command.Admin, 
 		nodes = slices.DeleteFunc(nodes, func(n string) bool { return len(c.Groups(n)) == 0 })
 		found = credentials.LookAt(cmd.Context(), command.AdminAddresses(&c.Config))
 	}
+
 	var away []string // nodes of this machine that do not run
 	for _, n := range nodes {
 		m := machine{config: &c.Config, node: n, environ: env.Environ, fs: vfs.OS()}
@@ -139,11 +143,13 @@ func examine(cmd *cobra.Command, env command.Environment, admin *command.Admin, 
 			missing(&r, &c.Config, file, n)
 		}
 	}
+
 	running(cmd.Context(), &r, found, ports, away)
 	accessControl(cmd.Context(), &r, found)
 	reserveTimes(cmd.Context(), &r, found)
 	heldLevel(&r, uint32(c.FeatureLevelMax), found)
 	bootstrap(&r, &c.Config)
+
 	seen.askSettings(cmd.Context(), &r, found)
 	seen.drift(&r, c.WithLayout(nil).Settings())
 	if c.TLS.CertFile != "" && !admitsPlainClients(seen.effective(&c.Config)) {

@@ -24,6 +24,7 @@ func floatingConditions(r *report, m *machine, found *console.Nodes) {
 	if !c.Floating.Enabled || m.apart {
 		return
 	}
+
 	nodes := floating.NodesOf(c)
 	addresses := floating.Addresses(nodes)
 	if len(nodes) < 3 {
@@ -33,6 +34,7 @@ func floatingConditions(r *report, m *machine, found *console.Nodes) {
 		r.warn(checkFloating, m.node, "it has no floating address", "replace it by a node that is added with --host FLOATING_ADDRESS --raft-host HOST")
 	}
 	floatingCertificate(r, m, addresses)
+
 	device, err := netif.Find(c.Floating.Interface, addresses)
 	if err != nil {
 		r.wrong(checkFloating, m.node, err.Error(), "")
@@ -44,6 +46,7 @@ func floatingConditions(r *report, m *machine, found *console.Nodes) {
 			r.wrong(checkFloating, address.String(), "it is not in the network of "+device.Name, "use addresses of one network")
 		}
 	}
+
 	if err := netif.CheckCapabilities(); err != nil && !m.runs { // a broker without them does not start
 		r.warn(checkFloating, m.node, "the broker needs CAP_NET_ADMIN and CAP_NET_RAW, which this user lacks", netif.CapabilityAdvice)
 	}
@@ -106,6 +109,7 @@ func floatingHolders(ctx context.Context, r *report, found *console.Nodes) {
 			r.wrong(checkFloating, a.Address, f[0].Summary, f[0].Action)
 		}
 	}
+
 	ctx, cancel := command.WithTimeout(ctx, command.LookTimeout)
 	defer cancel()
 	asked := map[string]bool{}

@@ -27,6 +27,7 @@ func (m *machine) limits(r *report) {
 		r.warn("limits", m.node, "its process is not visible from here", "run raftmq doctor in its container")
 		return
 	}
+
 	running, err := procfs.Self()
 	of := "this shell"
 	if m.pid != 0 {
@@ -36,6 +37,7 @@ func (m *machine) limits(r *report) {
 	if err != nil {
 		return // not Linux
 	}
+
 	connections := 0
 	memory := config.Bytes(0)
 	for _, g := range m.config.Groups(m.node) {
@@ -45,6 +47,7 @@ func (m *machine) limits(r *report) {
 	if m.config.Tier.Enabled() {
 		memory += m.config.Tier.CacheSize
 	}
+
 	if l, err := running.Limits(); err == nil {
 		if need := uint64(connections + filesBesides); l.OpenFiles < need {
 			r.warn("limits", of, fmt.Sprintf("the open file limit is %d, but up to %d clients may connect (limits.connections)", l.OpenFiles, connections),
@@ -107,6 +110,7 @@ func (m *machine) secrets(r *report) {
 			r.ok("secrets", file, "only its owner can read it")
 		}
 	}
+
 	for _, g := range m.config.Groups(m.node) {
 		look(g.Raft.SecretFile, func() error { _, err := g.Raft.LoadSecret(); return err })
 		look(g.Raft.SecondSecretFile, func() error { _, err := g.Raft.LoadSecrets(); return err })

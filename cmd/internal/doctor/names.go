@@ -19,6 +19,7 @@ func (o *observed) nameServers(ctx context.Context, r *report, cluster *config.C
 		r.warn("NameServers", addrs[0], "it is the only one: while it is down, clients can neither start nor find a new leader",
 			"start one on another machine, add it to namesrv.addrs, reload the brokers, and give clients both addresses")
 	}
+
 	if cluster.TLS.Mode != "enforcing" { // the variables may be meant for another cluster
 		environ = nil
 	}
@@ -27,6 +28,7 @@ func (o *observed) nameServers(ctx context.Context, r *report, cluster *config.C
 		r.warn("NameServers", "tls", "they were not checked: "+err.Error(), "set RAFTMQ_TLS_CA to a CA bundle that this user can read")
 		return
 	}
+
 	for _, address := range cluster.Namesrv.Addrs {
 		c, err := client.New(client.Options{NameServers: []string{address}, Dial: dial})
 		if err != nil {

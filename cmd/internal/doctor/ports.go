@@ -41,6 +41,7 @@ func (m *machine) ports(r *report) {
 	if m.denied { // cluster reports that
 		return
 	}
+
 	for _, p := range m.listens() {
 		ln, err := net.Listen("tcp", p.address)
 		of := p.name + ", " + p.address

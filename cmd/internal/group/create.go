@@ -63,6 +63,7 @@ it over; with wildcard, the clients share all lite topics without subscribing.`,
 			if err != nil {
 				return err
 			}
+
 			change := admin.GroupChange{
 				RetryMax:   command.Given(cmd, "max-retries", retries),
 				Ordered:    command.Given(cmd, "ordered", ordered),
@@ -89,6 +90,7 @@ it over; with wildcard, the clients share all lite topics without subscribing.`,
 			})
 		},
 	}
+
 	f.add(cmd, env)
 	cmd.Flags().Int32Var(&retries, "max-retries", protocol.DefaultSubscriptionGroupConfig("").RetryMaxTimes, "`N` retries before a message becomes a dead letter")
 	cmd.Flags().BoolVar(&ordered, "ordered", false, "deliver messages in order to gRPC consumers")

@@ -40,6 +40,7 @@ The command refuses a consumer group with connected clients, because they can cr
 			if !dry && !yes && !command.Confirm(cmd.InOrStdin(), cmd.ErrOrStderr(), "Delete consumer group "+group+" with its offsets, retries and dead letters?") {
 				return command.Usagef("nothing deleted; answer y, or add --yes")
 			}
+
 			return f.With(cmd, func(ctx context.Context, c *client.Client) error {
 				was, err := newCluster(c).remove(ctx, group, dry, force)
 				if err != nil {
@@ -56,6 +57,7 @@ The command refuses a consumer group with connected clients, because they can cr
 			})
 		},
 	}
+
 	f.add(cmd, env)
 	cmd.ValidArgsFunction = f.CompleteGroups()
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "show what would be deleted")

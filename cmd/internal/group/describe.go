@@ -77,6 +77,7 @@ func (c *cluster) describe(ctx context.Context, group string) (*description, err
 	if err := c.age(ctx, queues); err != nil {
 		return nil, err
 	}
+
 	d := &description{
 		summary:  summary{Group: group},
 		Enabled:  config.ConsumeEnable,
@@ -91,6 +92,7 @@ func (c *cluster) describe(ctx context.Context, group string) (*description, err
 	if consumers == nil {
 		consumers = &protocol.ConsumerConnection{}
 	}
+
 	d.Model, d.Clients = consumers.MessageModel, len(consumers.ConnectionSet)
 	running := c.running(ctx, group, consumers.ConnectionSet)
 	d.Members = members(consumers.ConnectionSet, running)
@@ -100,6 +102,7 @@ func (c *cluster) describe(ctx context.Context, group string) (*description, err
 	if d.Contradictions = consumers.Contradictions; len(d.Contradictions) == 0 && !topicattr.FiltersMayDiffer(config.Attributes) {
 		d.Contradictions = contradictions(running)
 	}
+
 	records, err := c.subscriptions(ctx, group)
 	if err != nil {
 		return nil, err

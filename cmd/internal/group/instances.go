@@ -20,6 +20,7 @@ func printInstances(out io.Writer, group string, in protocol.GroupInstances) {
 		fmt.Fprintf(out, "Once all clients subscribe to them, replay them with: raftmq group reset %s --topic %s --to skipped\n",
 			shell.Quote(group), shell.Quote(s.Topic))
 	}
+
 	if len(in.Filters) > 0 {
 		rows := [][]string{{"TOPIC", "FILTER IN FORCE", "CLIENTS"}}
 		for _, f := range in.Filters {
@@ -28,6 +29,7 @@ func printInstances(out io.Writer, group string, in protocol.GroupInstances) {
 		fmt.Fprintln(out)
 		command.Table(out, rows)
 	}
+
 	if len(in.Lags) > 0 {
 		rows := [][]string{{"INSTANCE", "TOPIC", "LAG", "CONNECTED"}}
 		for _, l := range in.Lags {
@@ -36,6 +38,7 @@ func printInstances(out io.Writer, group string, in protocol.GroupInstances) {
 		fmt.Fprintln(out)
 		command.Table(out, rows)
 	}
+
 	if len(in.AwaitReset) > 0 {
 		fmt.Fprintf(out, "\nThese broadcasting clients have not followed the last offset reset yet: %s\n", nameList(in.AwaitReset))
 	}

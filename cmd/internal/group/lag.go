@@ -145,6 +145,7 @@ func (c *cluster) lagWithClients(ctx context.Context, group, topic string) ([]qu
 	if err != nil {
 		return nil, err
 	}
+
 	consumers, err := c.admin.Consumers(ctx, group)
 	if client.IsUnauthorized(err) { // a consumer may see the progress of its consumer group, but not the other clients
 		return queues, nil
@@ -152,6 +153,7 @@ func (c *cluster) lagWithClients(ctx context.Context, group, topic string) ([]qu
 	if err != nil || consumers == nil {
 		return queues, err
 	}
+
 	owners := c.owners(ctx, group, topic, consumers.ConnectionSet)
 	for i := range queues {
 		queues[i].Client = owners[queues[i].queue()]
@@ -243,6 +245,7 @@ func (c *cluster) list(ctx context.Context, all bool) ([]summary, error) {
 		return nil, err
 	}
 	configs = slices.DeleteFunc(configs, func(g protocol.SubscriptionGroupConfig) bool { return !all && message.IsSystemGroup(g.GroupName) })
+
 	leaders, err := admin.Registered(ctx, c.client, "")
 	if err != nil {
 		return nil, err
@@ -255,6 +258,7 @@ func (c *cluster) list(ctx context.Context, all bool) ([]summary, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	out := make([]summary, len(configs))
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(atOnce)

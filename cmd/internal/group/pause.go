@@ -44,6 +44,7 @@ func withConsumeEnable(env command.Environment, enabled bool, done string, cmd *
 	var f flags
 	f.add(cmd, env)
 	cmd.Args, cmd.ValidArgsFunction = command.Usage(cobra.ExactArgs(1)), f.CompleteGroups()
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		group := args[0]
 		if err := f.check(group); err != nil {
@@ -60,6 +61,7 @@ func withConsumeEnable(env command.Environment, enabled bool, done string, cmd *
 			if err != nil {
 				return err
 			}
+
 			// A broker group that lacks the consumer group gets it too. Otherwise the first client would create it there with
 			// consumption enabled.
 			if _, err := newCluster(c).create(ctx, group, admin.GroupChange{Enabled: &enabled}); err != nil {

@@ -27,6 +27,7 @@ func (d *description) print(out io.Writer) {
 	if d.Abandoned > 0 {
 		fmt.Fprintf(out, "Not counted as lag: %d unread messages in abandoned subscriptions.\n", d.Abandoned)
 	}
+
 	printStart(out, d.Start)
 	printMessageModel(out, d.MessageModel)
 	printBinding(out, d.LiteParent, d.LiteMode)
@@ -41,6 +42,7 @@ func (d *description) print(out io.Writer) {
 	if d.Model == "BROADCASTING" {
 		fmt.Fprintln(out, "Broadcast mode: each client gets every message and stores its offsets locally, so the brokers cannot report its lag.")
 	}
+
 	if len(d.Members) == 0 {
 		fmt.Fprintln(out, "No client is connected.")
 	} else {
@@ -53,6 +55,7 @@ func (d *description) print(out io.Writer) {
 	}
 	d.warn(out)
 	printInstances(out, d.Group, d.Instances)
+
 	rows := [][]string{{"TOPIC", "SUBSCRIPTION", "QUEUES", "LAG", "WAITS FOR"}}
 	for _, s := range d.Subscriptions {
 		lag := number(s.Lag)
@@ -92,6 +95,7 @@ func (d *description) printRecords(out io.Writer) {
 		fmt.Fprintln(out)
 		command.Table(out, rows)
 	}
+
 	for _, s := range d.Subscriptions {
 		if d.Start != "" && s.Record != nil && s.Record.Model == "BROADCASTING" {
 			fmt.Fprintf(out, "The starting point does not apply to the broadcasting consumers of %s. To move them while they run, use raftmq group reset.\n",

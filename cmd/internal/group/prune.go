@@ -165,6 +165,7 @@ func (p *pruner) deleteAll(cmd *cobra.Command, c *cluster, all []idleGroup) (del
 		if err := p.step(cmd.Context(), func(ctx context.Context) (err error) { still, err = p.findIdle(ctx, c, names); return err }); err != nil {
 			return deleted, err
 		}
+
 		failures := make([]error, len(still.Groups))
 		var deleting errgroup.Group
 		deleting.SetLimit(atOnce)
@@ -177,6 +178,7 @@ func (p *pruner) deleteAll(cmd *cobra.Command, c *cluster, all []idleGroup) (del
 			})
 		}
 		err := deleting.Wait()
+
 		for i, g := range still.Groups {
 			if failures[i] == nil {
 				deleted = append(deleted, g)

@@ -29,6 +29,7 @@ func (c *cluster) reset(ctx context.Context, group string, scope admin.Scope, to
 			return moves, false, err
 		}
 	}
+
 	err = admin.Retry(ctx, c.client, func() (err error) {
 		moves, err = c.plan(ctx, group, scope, to)
 		if isNew = errors.Is(err, client.ErrNoGroup) && scope.Topic != ""; isNew {
@@ -54,6 +55,7 @@ func (c *cluster) reset(ctx context.Context, group string, scope admin.Scope, to
 			return nil, false, fmt.Errorf("%w\nno offsets were set; finish with raftmq group create %s, then reset it again", err, shell.Quote(group))
 		}
 	}
+
 	if err := admin.PreflightMoves(ctx, c.client, moves); err != nil {
 		return nil, false, err
 	}

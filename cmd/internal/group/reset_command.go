@@ -63,6 +63,7 @@ for all of them that the consumer group reads.`,
 					return err
 				}
 			}
+
 			return f.With(cmd, func(ctx context.Context, c *client.Client) error {
 				reset := func() error {
 					moves, isNew, err := newCluster(c).reset(ctx, args[0], scope, where, dry)
@@ -74,6 +75,7 @@ for all of them that the consumer group reads.`,
 					case err != nil:
 						return err
 					}
+
 					if isNew && dry {
 						fmt.Fprintf(cmd.ErrOrStderr(), "consumer group %s does not exist and would be created%s\n", args[0], command.SuggestFrom(c, client.ObjectGroup, args[0]))
 					} else if isNew {
@@ -88,6 +90,7 @@ for all of them that the consumer group reads.`,
 						command.Table(cmd.OutOrStdout(), moveTable(moves))
 					})
 				}
+
 				if dry || queue != "" {
 					return reset()
 				}
@@ -95,6 +98,7 @@ for all of them that the consumer group reads.`,
 			})
 		},
 	}
+
 	f.add(cmd, env)
 	f.AddBroker(cmd)
 	cmd.ValidArgsFunction = f.CompleteGroups()

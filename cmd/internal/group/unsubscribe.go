@@ -41,10 +41,12 @@ The command refuses while connected consumers use the offsets.`,
 			if topic == "" {
 				return command.Usagef("--topic is required; raftmq group describe %s lists the subscriptions", shell.Quote(group))
 			}
+
 			question := fmt.Sprintf("Delete the subscription of consumer group %s to topic %s, with its offsets?", group, topic)
 			if !dry && !yes && !command.Confirm(cmd.InOrStdin(), cmd.ErrOrStderr(), question) {
 				return command.Usagef("nothing deleted; answer y, or add --yes")
 			}
+
 			return f.With(cmd, func(ctx context.Context, c *client.Client) error {
 				was, err := unsubscribe(ctx, c, group, topic, dry)
 				if err != nil {
@@ -60,6 +62,7 @@ The command refuses while connected consumers use the offsets.`,
 			})
 		},
 	}
+
 	f.add(cmd, env)
 	cmd.ValidArgsFunction = f.CompleteGroups()
 	cmd.Flags().StringVar(&topic, "topic", "", "the `TOPIC` of the subscription")

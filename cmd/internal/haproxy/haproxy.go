@@ -67,6 +67,7 @@ miss the reset, and pause for 30 s.`,
 			return command.PrintJSON(cmd, map[string]string{"config": text})
 		},
 	}
+
 	admin.Settings.AddFile(cmd)
 	admin.User.Add(cmd)
 	cmd.Flags().StringVar(&bind, "bind", "", "`HOST` on which HAProxy listens (default: all interfaces, or the advertised loopback address)")

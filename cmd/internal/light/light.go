@@ -93,6 +93,7 @@ queues. Otherwise --prefix selects light queues, and may leave out %LMQ%.`,
 			})
 		},
 	}
+
 	q.add(cmd, env, "names")
 	cmd.ValidArgsFunction = q.client.CompleteTopics()
 	cmd.Flags().StringVar(&q.request.Prefix, "prefix", "", "only names that begin with `TEXT`")
@@ -214,6 +215,7 @@ the messages that they have not read; those stay in the parent topic. The next m
 			})
 		},
 	}
+
 	f.Add(cmd, env)
 	f.AddBroker(cmd)
 	cmd.Flags().StringVar(&group, "group", "", "delete only the offset of this consumer `GROUP`")

@@ -84,6 +84,7 @@ no times. If a broker group cannot be searched, the command prints what it found
 			})
 		},
 	}
+
 	f.add(cmd, env)
 	return cmd
 }
@@ -116,6 +117,7 @@ as a new message. Offsets and other consumer groups are not affected. Each run d
 			})
 		},
 	}
+
 	f.add(cmd, env)
 	cmd.Flags().StringVar(&group, "group", "", "consumer `GROUP` that receives the message (required)")
 	return cmd

@@ -155,6 +155,7 @@ func (o *searchCommand) run(cmd *cobra.Command, c *client.Client, topic string) 
 	if err != nil {
 		return err
 	}
+
 	p := &searchPrinter{out: cmd.OutOrStdout(), notes: cmd.ErrOrStderr(), asJSON: o.output.Format == "json"}
 	var failed []searchPart
 	var failures []error
@@ -165,6 +166,7 @@ func (o *searchCommand) run(cmd *cobra.Command, c *client.Client, topic string) 
 				q.Floor = floor
 			}
 		}
+
 		part := waiting[0]
 		page, err := o.ask(ctx, c, topic, part, q)
 		if ctx.Err() != nil {
@@ -185,6 +187,7 @@ func (o *searchCommand) run(cmd *cobra.Command, c *client.Client, topic string) 
 			return err
 		}
 	}
+
 	p.finish(waiting)
 	var positions []string
 	for _, part := range slices.Concat(waiting, failed) {

@@ -67,6 +67,7 @@ func (m *Mirror) applications(ctx context.Context, old []broker) (all []applicat
 	if err := asking.Wait(); err != nil {
 		return all, err
 	}
+
 	for _, b := range old {
 		var table protocol.ProducerTableInfo
 		if err := ask(ctx, m.from, b.addr, protocol.CodeGetAllProducerInfo, nil, &table); client.IsCode(err, protocol.RequestCodeNotSupported) {
@@ -116,6 +117,7 @@ func (a application) concerns() (all []string) {
 	case !slices.ContainsFunc(testedJava, func(line string) bool { return strings.HasPrefix(version, line) }):
 		all = append(all, "Java "+version+" is not tested")
 	}
+
 	switch {
 	case a.Language == "GO" || a.Language == "CPP":
 		all = append(all, "its library has no TLS: "+keepPlainClients)
@@ -124,6 +126,7 @@ func (a application) concerns() (all []string) {
 	case a.Language != "JAVA":
 		all = append(all, "if its library has no TLS, "+keepPlainClients)
 	}
+
 	switch {
 	case !a.consumes:
 	case a.Language == "GO" || a.Language == "CPP" || (a.Language == "JAVA" && a.Version < firstJavaWithLogin):

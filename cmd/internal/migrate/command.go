@@ -70,6 +70,7 @@ which record the progress of the copy. docs/migration.md describes a complete mi
 		Args: command.Usage(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd) },
 	}
+
 	cmd.Flags().StringVar(&o.from, "from", "", "`ADDRESSES` of the old cluster's NameServers, separated by ;")
 	cmd.Flags().StringVar(&o.to.Namesrv, "to", "", "`ADDRESSES` of the new cluster's NameServers; the same as -n")
 	cmd.Flags().StringSliceVar(&o.Topics, "topic", nil, "only this `TOPIC`, with the retries and dead letters of its consumer groups; may be repeated")
@@ -115,6 +116,7 @@ func (o *options) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
+
 	dial, err := command.DialerWith("--from-tls-ca", o.oldSigner)
 	if err != nil {
 		return err
@@ -124,6 +126,7 @@ func (o *options) run(cmd *cobra.Command) error {
 		return err
 	}
 	defer from.Close()
+
 	if dial, err = o.to.Dialer(); err != nil {
 		return err
 	}
@@ -136,6 +139,7 @@ func (o *options) run(cmd *cobra.Command) error {
 		return err
 	}
 	defer to.Close()
+
 	o.Report = func(r *Report) {
 		now := time.Now().Format(time.TimeOnly)
 		if len(r.Waiting) > 0 { // on a line of its own, and first: scripts read the last field of the last line
@@ -147,6 +151,7 @@ func (o *options) run(cmd *cobra.Command) error {
 	m := NewMirror(from, to, o.Options)
 	ctx, stop := command.WhileWritable(cmd.Context())
 	defer stop()
+
 	if o.canStop != "" {
 		return o.runCheck(ctx, cmd, m, &login)
 	}
@@ -161,6 +166,7 @@ func (o *options) run(cmd *cobra.Command) error {
 	if err != nil {
 		return explain(err, &login)
 	}
+
 	if err := o.output.Print(cmd, r, func() { r.print(cmd.OutOrStdout()); r.printDifferences(cmd.ErrOrStderr()) }); err != nil {
 		return err
 	}
@@ -286,12 +292,14 @@ func (r *Report) print(out io.Writer) {
 		fmt.Fprintln(out, "the migration is finished, and the old cluster can be stopped")
 		return
 	}
+
 	number := func(n int64) string { return strconv.FormatInt(n, 10) }
 	rows := [][]string{{"TOPIC", "QUEUES", "COPIED", "LEFT"}}
 	for _, t := range r.Topics {
 		rows = append(rows, []string{t.Topic, strconv.Itoa(t.Queues), number(t.Copied), number(t.Left)})
 	}
 	command.Table(out, rows)
+
 	rows = [][]string{{"GROUP", "UNREAD IN OLD", "CONSUMERS OF OLD", "OF NEW"}}
 	for _, g := range r.Groups {
 		unread := number(g.Unread)
@@ -304,6 +312,7 @@ func (r *Report) print(out io.Writer) {
 		fmt.Fprintln(out)
 		command.Table(out, rows)
 	}
+
 	if r.Delayed > 0 {
 		fmt.Fprintf(out, "\n%d messages are pending in the old cluster; they are copied when they are due\n", r.Delayed)
 	}

@@ -126,6 +126,7 @@ func (l *copier) rewind(to offset.Queue) {
 func (l *copier) pull(ctx context.Context) (client.PullResult, error) {
 	ctx, interrupt := context.WithCancel(ctx)
 	defer interrupt()
+
 	l.Lock()
 	if l.rewindTo != none && l.rewindTo < l.next {
 		l.next, l.floor, l.rewound, l.reached = l.rewindTo, l.rewindTo, l.rewindTo, false
@@ -133,6 +134,7 @@ func (l *copier) pull(ctx context.Context) (client.PullResult, error) {
 	l.rewindTo, l.interrupt = none, interrupt
 	is := l.copierState
 	l.Unlock()
+
 	r := client.NewPullRequest(l.from, is.next)
 	r.LeaderOnly, r.AsStored = true, true
 	if is.reached && is.trouble == nil && !l.isPopRetry() { // a pull that waits would leave a past failure in the reports
@@ -148,6 +150,7 @@ func (l *copier) pull(ctx context.Context) (client.PullResult, error) {
 	if err != nil {
 		return got, fmt.Errorf("read from the old cluster: %w", err)
 	}
+
 	l.Lock()
 	defer l.Unlock()
 	l.first, l.end = got.Bounds.Min, got.Bounds.Max

@@ -102,10 +102,12 @@ func (c *comparison) brokerGroup(ctx context.Context, old []broker, b broker, p 
 	for name, why := range refusals {
 		c.add(differsInSetting, strings.NewReplacer("Topic:", "topic ", "Group:", "consumer group ").Replace(name), "it would be refused: %s", why)
 	}
+
 	here, err := c.to.Admin().BrokerConfig(ctx, b.addr)
 	if len(queues) == 0 || !c.knows(subject, err) {
 		return
 	}
+
 	var retained int64
 	for _, source := range old {
 		if !slices.ContainsFunc(queues, func(q measured) bool { return q.from.Broker == source.name }) {
@@ -119,6 +121,7 @@ func (c *comparison) brokerGroup(ctx context.Context, old []broker, b broker, p 
 		}
 	}
 	needed := c.sample(ctx, queues, numberIn(here, "maxMessageSize"))
+
 	info, err := c.to.Admin().BrokerInfo(ctx, b.addr)
 	var total, free int64
 	if err == nil {

@@ -122,12 +122,14 @@ func (m *Mirror) carry(ctx context.Context, l *copier, r reading, read offset.Qu
 	if isUnchanged && (read == none || was.next != noObstacle || was.at >= l.state().copies) {
 		return nil
 	}
+
 	delete(m.carried, r) // after a failure, the progress group says how far this came
 	if !known {
 		if was.at, err = l.lastCarried(ctx, r.group); err != nil {
 			return err
 		}
 	}
+
 	now := carried{read: read, at: was.at}
 	if read != none {
 		if !known || was.read == none || read < was.read {

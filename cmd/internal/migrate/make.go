@@ -34,6 +34,7 @@ func planFor(old, new []broker, topics map[string]bool) *plan {
 		}
 		return &new[i%len(new)]
 	}
+
 	for _, topic := range names(old, func(b *broker) map[string]protocol.TopicConfig { return b.topics }) {
 		if !topics[topic] {
 			continue
@@ -56,6 +57,7 @@ func planFor(old, new []broker, topics map[string]bool) *plan {
 		}
 		p.addTopic(new, is)
 	}
+
 	for i := range old {
 		p.addPopRetries(&old[i], target(i), topics)
 	}

@@ -64,6 +64,7 @@ func (l *copier) measure(ctx context.Context, q *measured, old []broker) error {
 		}
 		return nil
 	}
+
 	groups, noted := readers(old, l.from)
 	var resumed bool
 	var err error
@@ -76,6 +77,7 @@ func (l *copier) measure(ctx context.Context, q *measured, old []broker) error {
 	if err != nil || !resumed {
 		return err
 	}
+
 	if l.isPopRetry() {
 		q.next = max(q.next, groups[l.pop.group])
 		return nil

@@ -280,6 +280,7 @@ func (m *Mirror) start(ctx context.Context, before []broker) ([]broker, error) {
 	if absent, err := m.to.Admin().Absent(ctx, ""); err != nil || len(absent) > 0 { // the plan would deal its queues out to the others
 		return before, fmt.Errorf("the new cluster: %w", cmp.Or(err, fmt.Errorf("broker group %s is not registered", strings.Join(absent, ", "))))
 	}
+
 	if err := m.makeOwnGroup(ctx, old, new); err != nil {
 		return before, err
 	}
@@ -295,6 +296,7 @@ func (m *Mirror) start(ctx context.Context, before []broker) ([]broker, error) {
 	for _, d := range refused {
 		m.warn(d.String())
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for from := range p.queues {

@@ -36,6 +36,7 @@ func read(ctx context.Context, c *client.Client, old bool) ([]broker, error) {
 	if len(all) == 0 {
 		return nil, fmt.Errorf("no broker is registered at %s", strings.Join(c.NameServers(), ";"))
 	}
+
 	out := make([]broker, 0, len(all))
 	for _, b := range all {
 		one := broker{

@@ -87,20 +87,24 @@ func (m *Mirror) report(ctx context.Context) *Report {
 		p, waiting.counts = &plan{}, map[string]int64{}
 		r.addUnknownLeft(err.Error())
 	}
+
 	missing := m.missing()
 	for _, name := range missing {
 		r.addUnknownLeft(fmt.Sprintf("broker %s is not registered in the old cluster; if it has left for good, add --ignore-broker %[1]s", name))
 	}
+
 	copiers := m.measure(ctx, r, old, new, p)
 	r.queues = copiers
 	m.addTopics(r, copiers)
 	m.addGroups(ctx, r, &waiting, before, copiers)
+
 	m.mu.Lock()
 	if m.trouble != nil {
 		r.Error = m.trouble.Error()
 		r.addUnknownLeft("whether topics, consumer groups and offsets are up to date in the new cluster")
 	}
 	m.mu.Unlock()
+
 	r.addWaiting(waiting, m.opts.IgnoreGivenUp)
 	if r.leftUnknown != "" {
 		r.Left = max(r.Left, 1)
@@ -173,6 +177,7 @@ func (m *Mirror) addGroups(ctx context.Context, r *Report, waiting *pendingCount
 			<-slots
 		})
 	}
+
 	for _, q := range copiers {
 		if !q.planned {
 			continue
@@ -192,6 +197,7 @@ func (m *Mirror) addGroups(ctx context.Context, r *Report, waiting *pendingCount
 		}
 	}
 	asking.Wait()
+
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		g := all[name]
 		r.Groups = append(r.Groups, g.GroupReport)

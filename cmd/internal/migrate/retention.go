@@ -40,6 +40,7 @@ func (m *Mirror) carryRetentions(ctx context.Context, old, new []broker, p *plan
 				retained = append(retained, *t)
 			}
 		}
+
 		refusals, err := m.refusals(ctx, b, retained, nil)
 		if err != nil {
 			return nil, err

@@ -128,6 +128,7 @@ func send(ctx context.Context, c *client.Client, some []*message.Message, from, 
 		c.ForgetRoute(to.Topic)
 		return 0, fmt.Errorf("broker %s does not have topic %s yet", to.Broker, to.Topic)
 	}
+
 	m := some[0]
 	h := &protocol.SendMessageHeader{
 		ProducerGroup:         Group,
@@ -154,6 +155,7 @@ func send(ctx context.Context, c *client.Client, some []*message.Message, from, 
 			})
 		}
 	}
+
 	resp, err := c.Invoke(ctx, addr, code, h, body)
 	if err != nil {
 		c.ForgetRoute(to.Topic)

@@ -33,6 +33,7 @@ func (s *source) timedMessages(ctx context.Context) (int64, error) {
 	if n, err := s.number("timedMessages"); err == nil {
 		return n, nil
 	}
+
 	var metrics protocol.TimerMetrics
 	if err := ask(ctx, s.client, s.addr, protocol.CodeGetTimerMetrics, nil, &metrics); err != nil {
 		return 0, err
@@ -44,6 +45,7 @@ func (s *source) timedMessages(ctx context.Context) (int64, error) {
 		}
 		return n, nil
 	}
+
 	inWheel, err1 := s.number("timerCongestNum")
 	notEnqueued, err2 := s.number("timerOffsetBehind")
 	if err := errors.Join(err1, err2); err != nil {
@@ -72,6 +74,7 @@ func (s *source) readTimerTopic(ctx context.Context, held offset.Range) (int64, 
 	if s.expired[s.name] > held.Max { // the broker has lost messages
 		delete(s.expired, s.name)
 	}
+
 	waiting := map[timer]bool{}
 	prefix := true // no message so far is due later than reached
 	err = scan(ctx, s.reader, s.queue(message.TimerTopic, 0), max(held.Min, s.expired[s.name]), held.Max, func(m *message.Message) bool {
@@ -94,6 +97,7 @@ func (s *source) readTimerTopic(ctx context.Context, held offset.Range) (int64, 
 		prefix = false
 		return true
 	})
+
 	for t := range waiting {
 		if t.topic == s.reviveTopic() {
 			s.popTimers++

@@ -26,6 +26,7 @@ func (s *source) openTransactions(ctx context.Context) (int64, error) {
 	if err != nil || half.Min >= half.Max {
 		return 0, err
 	}
+
 	if s.isRaftmq() {
 		n, err := s.number("openTransactions")
 		if err != nil {
@@ -33,6 +34,7 @@ func (s *source) openTransactions(ctx context.Context) (int64, error) {
 		}
 		return n, nil
 	}
+
 	ops, err := s.unchecked(ctx, message.OpHalfTopic)
 	if err != nil {
 		return 0, err

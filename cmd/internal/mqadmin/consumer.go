@@ -29,16 +29,19 @@ func consumerStatus(ctx context.Context, c *call) error {
 		}
 		return err
 	}
+
 	clients, err := c.consumersAt(ctx, group, c.text('b', ""))
 	if err != nil {
 		return err
 	}
+
 	const columns = "%-10v %-40s %-20s %s\n"
 	c.printf(columns, "#Index", "#ClientId", "#Version", "#ConsumerRunningInfoFile")
 	dir := fmt.Sprint(time.Now().UnixMilli())
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		return err
 	}
+
 	var failures []error
 	all := map[string]*protocol.ConsumerRunningInfo{}
 	for i, conn := range clients.ConnectionSet {
@@ -145,6 +148,7 @@ func getConsumerConfig(ctx context.Context, c *call) error {
 			continue
 		}
 		known = true
+
 		c.printf("=============================%s:%s=============================\n", groups[i].Cluster, groups[i].Name)
 		retry := retryPolicyText(g.GroupRetryPolicy)
 		for _, field := range []struct {
@@ -162,6 +166,7 @@ func getConsumerConfig(ctx context.Context, c *call) error {
 			c.printf("%-40s=  %v\n", field.name, field.value)
 		}
 	}
+
 	if !known {
 		return fmt.Errorf("no broker has the consumer group %s", c.text('g', ""))
 	}

@@ -64,6 +64,7 @@ func showReset(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
+
 	to := admin.Target{Time: t}
 	if o := c.number('o', -1); o != -1 {
 		at, err := presentOffset(ctx, c.client, client.Queue{
@@ -76,6 +77,7 @@ func showReset(ctx context.Context, c *call) error {
 		}
 		to = admin.Target{ByOffset: true, Offset: at}
 	}
+
 	var current []admin.Position
 	for _, q := range route.ReadQueues() {
 		at, _, err := c.client.CommittedOffset(ctx, c.text('g', ""), q)
@@ -91,6 +93,7 @@ func showReset(ctx context.Context, c *call) error {
 	if len(moves) == 0 && scope.QueueID != admin.AllQueues {
 		return fmt.Errorf("topic %s has no queue %d on broker group %s", scope.Topic, scope.QueueID, scope.Broker)
 	}
+
 	const columns = "%-40s  %-8v  %-20v  %-20v\n"
 	c.printf(columns, "#brokerName", "#queueId", "#offset", "#would be")
 	for _, m := range moves {

@@ -167,6 +167,7 @@ func collectMetrics(ctx context.Context, c *call) (map[string]any, error) {
 		if err := userGroups(ctx, c, addr, groups); err != nil {
 			return err
 		}
+
 		route := &client.Route{Brokers: []client.RouteBroker{{Name: g.Name, Addrs: g.Addrs}}}
 		halves, halvesSum := sumTraffic(ctx, c, route, "TOPIC_PUT_NUMS", message.HalfTopic)
 		delayed, delayedSum := sumTraffic(ctx, c, route, "TOPIC_PUT_NUMS", message.ScheduleTopic)
@@ -177,6 +178,7 @@ func collectMetrics(ctx context.Context, c *call) (map[string]any, error) {
 			"normalOneDayOutNum": number(info["msgGetTotalTodayMorning"]) - number(info["msgGetTotalYesterdayMorning"]),
 			"transOneDayInNum":   halvesSum, "scheduleOneDayInNum": delayedSum,
 		}
+
 		for name, n := range rates {
 			tps["total"+strings.ToUpper(name[:1])+name[1:]] += n
 		}
@@ -192,6 +194,7 @@ func collectMetrics(ctx context.Context, c *call) (map[string]any, error) {
 		}
 		return nil
 	})
+
 	return map[string]any{"evaluateReport": brokers, "totalData": map[string]any{"totalTps": tps, "totalOneDayNum": day}}, err
 }
 

@@ -101,6 +101,7 @@ func clusterRT(ctx context.Context, c *call) error {
 	if !forLogs {
 		c.printf("%-24s  %-24s  %-4s  %-8s  %-8s\n", "#Cluster Name", "#Broker Name", "#RT", "#successCount", "#failCount")
 	}
+
 	for ctx.Err() == nil {
 		groups, err := c.groups(ctx)
 		if err != nil {
@@ -118,6 +119,7 @@ func clusterRT(ctx context.Context, c *call) error {
 				c.printf("%-24s  %-24s  %-8s  %-16d  %-16d\n", g.Cluster, g.Name, fmt.Sprintf("%.2f", mean), n-failed, failed)
 			}
 		}
+
 		if !writable(ctx) {
 			break
 		}

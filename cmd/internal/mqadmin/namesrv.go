@@ -42,6 +42,7 @@ func deleteKvConfig(ctx context.Context, c *call) error {
 func updateOrderConf(ctx context.Context, c *call) error {
 	topic, conf := c.text('t', ""), c.text('v', "")
 	key := &protocol.KVHeader{Namespace: orderNamespace, Key: topic}
+
 	switch method := c.text('m', ""); method {
 	case "get":
 		resp, err := c.client.InvokeNameServer(ctx, protocol.CodeGetKVConfig, key, nil)

@@ -27,6 +27,7 @@ func queryCq(ctx context.Context, c *call) error {
 		}
 		addr = route.Brokers[0].Addrs[0]
 	}
+
 	index := c.number('i', 0)
 	h := &protocol.ConsumeQueueHeader{
 		Topic:         c.text('t', ""),
@@ -39,6 +40,7 @@ func queryCq(ctx context.Context, c *call) error {
 	if err := c.ask(ctx, addr, protocol.CodeQueryConsumeQueue, h, nil, &body); err != nil {
 		return err
 	}
+
 	if s := body.SubscriptionData; s != nil {
 		c.printf("Subscription data: \n%s\n%s", indented(s), ruler)
 	}
@@ -117,6 +119,7 @@ func statsAll(ctx context.Context, c *call) error {
 		return err
 	}
 	slices.Sort(topics)
+
 	c.printf(columns, "#Topic", "#Consumer Group", "#Accumulation", "#InTPS", "#OutTPS", "#InMsg24Hour", "#OutMsg24Hour")
 	for _, topic := range topics {
 		if isGroupTopic(topic) || c.text('t', topic) != topic {
@@ -130,6 +133,7 @@ func statsAll(ctx context.Context, c *call) error {
 		if err != nil {
 			return err
 		}
+
 		in, came := sumTraffic(ctx, c, route, "TOPIC_PUT_NUMS", topic)
 		for _, group := range groups {
 			if group == "" {
@@ -153,6 +157,7 @@ func statsAll(ctx context.Context, c *call) error {
 			c.printf(columns, topic, group, lag, fmt.Sprintf("%.2f", in), fmt.Sprintf("%.2f", out), came, went)
 		}
 	}
+
 	return uncounted(c)
 }
 

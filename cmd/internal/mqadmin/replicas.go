@@ -131,6 +131,7 @@ func getSyncStateSet(ctx context.Context, c *call) error {
 				names = append(names, groups[i].Name)
 			}
 		}
+
 		h, err := queryController(ctx, c)
 		if err != nil {
 			return err
@@ -139,6 +140,7 @@ func getSyncStateSet(ctx context.Context, c *call) error {
 		if err := c.ask(ctx, h.LeaderAddress, protocol.CodeControllerGetSyncStateData, nil, names.Encode(), &all); err != nil {
 			return err
 		}
+
 		for _, name := range slices.Sorted(maps.Keys(all.ReplicasInfoTable)) {
 			r := all.ReplicasInfoTable[name]
 			c.printf("\n#brokerName\t%s\n#MasterBrokerId\t%d\n#MasterAddr\t%s\n#MasterEpoch\t%d\n#SyncStateSetEpoch\t%d\n#SyncStateSetNums\t%d\n",

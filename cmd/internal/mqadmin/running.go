@@ -22,6 +22,7 @@ func runningText(info *protocol.ConsumerRunningInfo) string {
 		fmt.Fprintf(&b, "\n\n#%s#\n", name)
 		fmt.Fprintf(&b, columns, names...)
 	}
+
 	b.WriteString("#Consumer Properties#\n")
 	for _, name := range sorted(info.Properties) {
 		fmt.Fprintf(&b, "%-40s: %s\n", name, info.Properties[name])
@@ -30,6 +31,7 @@ func runningText(info *protocol.ConsumerRunningInfo) string {
 	for i, s := range info.SubscriptionSet {
 		fmt.Fprintf(&b, "%03d Topic: %-40s ClassFilter: %-8t SubExpression: %s\n", i+1, s.Topic, s.ClassFilterMode, s.SubString)
 	}
+
 	queues := slices.SortedFunc(maps.Keys(info.MQTable), protocol.MessageQueue.Compare)
 	const columns = "%-64s  %-32s  %-4v  %-20v\n"
 	title("Consumer Offset", columns, "#Topic", "#Broker Name", "#QID", "#Consumer Offset")
@@ -40,6 +42,7 @@ func runningText(info *protocol.ConsumerRunningInfo) string {
 	for _, q := range queues {
 		fmt.Fprintf(&b, "%-64s  %-32s  %-4d  %s\n", q.Topic, q.BrokerName, q.QueueID, queueText(info.MQTable[q]))
 	}
+
 	title("Consumer RT&TPS", "%-64s  %14s %14s %14s %14s %18s %25s\n", "#Topic", "#Pull RT", "#Pull TPS", "#Consume RT",
 		"#ConsumeOK TPS", "#ConsumeFailed TPS", "#ConsumeFailedMsgsInHour")
 	for _, topic := range sorted(info.StatusTable) {
@@ -82,6 +85,7 @@ func progressOfClients(ctx context.Context, c *call, stats *protocol.ConsumeStat
 			hosts[q] = c.shown(host)
 		}
 	}
+
 	const columns = "%-64s  %-32s  %-4v  %-20v  %-20v  %-20s %-20v %-20v%s\n"
 	c.printf(columns, "#Topic", "#Broker Name", "#QID", "#Broker Offset", "#Consumer Offset", "#Client IP", "#Diff", "#Inflight", "#LastTime")
 	inflight := int64(0)

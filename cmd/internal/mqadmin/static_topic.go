@@ -29,6 +29,7 @@ func updateStaticTopic(ctx context.Context, c *call) error {
 		return fmt.Errorf("%w updateStaticTopic: -qn %d: want 1 to %d", ErrUsage, wanted, topicattr.StaticQueuesMax)
 	}
 	queues := int32(wanted)
+
 	if err := c.admin.Everywhere(ctx, c.text('c', ""), func() error { return nil }); err != nil { // one that is down may host logical queues
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
@@ -43,6 +44,7 @@ func updateStaticTopic(ctx context.Context, c *call) error {
 	if len(takers) == 0 {
 		return fmt.Errorf("no broker group of %s is registered", c.text('b', c.text('c', "")))
 	}
+
 	placed := map[int32]bool{}
 	example := &protocol.TopicConfig{Perm: protocol.PermRead | protocol.PermWrite, TopicFilterType: "SINGLE_TAG"}
 	for _, p := range parts {
@@ -57,6 +59,7 @@ func updateStaticTopic(ctx context.Context, c *call) error {
 			p.hosted = append(p.hosted, id)
 		}
 	}
+
 	epoch := max(newest.Epoch+1, time.Now().UnixMilli())
 	for _, p := range parts {
 		if p.config == nil && len(p.hosted) == 0 {
@@ -88,6 +91,7 @@ func readStaticTopic(ctx context.Context, c *call, topic string) (parts []*stati
 	if err != nil {
 		return nil, newest, err
 	}
+
 	named := func(letter byte, name string) bool {
 		return slices.Contains(strings.Split(c.text(letter, ""), ","), name)
 	}
@@ -96,6 +100,7 @@ func readStaticTopic(ctx context.Context, c *call, topic string) (parts []*stati
 			return nil, newest, fmt.Errorf("no broker group %s is registered", name)
 		}
 	}
+
 	for _, b := range brokers {
 		p := &staticPart{group: b.Name, leader: b.Addrs[0], takesQueues: named('b', b.Name) || named('c', b.Cluster)}
 		parts = append(parts, p)

@@ -65,6 +65,7 @@ first broker group, and the other members' ports keep their distance from it. NE
 			if node.Views, err = layout.ParseViews(views); err != nil {
 				return command.Usagef("--client-view: %w", err)
 			}
+
 			return f.run(cmd, layout.Command{AddNode: node}, func(_ *session, status *layout.Status) error {
 				if err := confirmViews(node, status); err != nil {
 					return err
@@ -78,6 +79,7 @@ first broker group, and the other members' ports keep their distance from it. NE
 			})
 		},
 	}
+
 	cmd.Flags().StringVar(&node.Host, "host", "", "`HOST` at which clients and other nodes reach the node")
 	cmd.Flags().StringVar(&node.RaftHost, "raft-host", "", "`HOST` for Raft, if it differs from --host")
 	cmd.Flags().StringVar(&node.Zone, "zone", "", "failure `ZONE`, such as a rack; the members of a broker group are spread over the zones")
@@ -137,6 +139,7 @@ their disks cannot take the members.`,
 			})
 		},
 	}
+
 	cmd.Flags().BoolVar(&keep, "all-except", false, "remove all nodes except the named ones")
 	return f.addMoving(cmd, env)
 }

@@ -50,6 +50,7 @@ func (s *session) showMembers(status *layout.Status, wanted *layout.MemberCount)
 			return fmt.Errorf("the cluster has no broker group %q", name)
 		}
 	}
+
 	isChosen := func(group string) bool { return len(wanted.Groups) == 0 || slices.Contains(wanted.Groups, group) }
 	if wanted.Count > 0 {
 		s.concerns = func(m layout.MoveStatus) bool {
@@ -64,6 +65,7 @@ func (s *session) showMembers(status *layout.Status, wanted *layout.MemberCount)
 		printGroups(s.cmd.OutOrStdout(), status.Groups)
 		return nil
 	}
+
 	for _, g := range status.Groups {
 		if len(g.Wanted) != wanted.Count {
 			return fmt.Errorf("broker group %s has %d members: it has no leader, or the change was cancelled", g.Name, len(g.Wanted))

@@ -177,6 +177,7 @@ func (s *session) sendOnce(ctx context.Context, change *layout.Command) (*layout
 	if s.dryRun || change.IsZero() {
 		code = layout.CodeShow
 	}
+
 	body, _ := json.Marshal(change) // plain structs always encode
 	var status layout.Status
 	leaders := []admin.Leader{admin.RegisteredLeader(s.client, s.cluster, group)}
@@ -187,6 +188,7 @@ func (s *session) sendOnce(ctx context.Context, change *layout.Command) (*layout
 		}
 		return json.Unmarshal(resp.Body, &status)
 	}).Err()
+
 	var refusal *client.ResponseError
 	switch {
 	case client.IsCode(err, protocol.RequestCodeNotSupported):
@@ -217,9 +219,11 @@ func (s *session) follow(status *layout.Status) error {
 	if s.dryRun || s.noWait || len(status.Moves) == 0 {
 		return nil
 	}
+
 	ctx, cancel := invocation.WithSignals(s.cmd.Context())
 	defer cancel()
 	s.cmd.SetContext(ctx)
+
 	shown, blocked := progress{}, map[string]bool{}
 	for _, m := range status.Moves {
 		blocked[m.Group] = blocked[m.Group] || (m.Blocked && !s.watch) // an outage that begins later is waited out

@@ -70,6 +70,7 @@ variable CHECK_ROLLOUT_UNLESS names a file, it ends with raftmq cluster check-ro
 			return err
 		},
 	}
+
 	cmd.Flags().StringVar(&countFile, "prepare", "", "only add and remove nodes, unless `FILE`, which has their present number, says that none changes")
 	return f.add(cmd, env)
 }

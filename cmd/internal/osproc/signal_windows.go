@@ -54,6 +54,7 @@ func watchEvents(c chan<- os.Signal, signals []os.Signal) (stop func()) {
 			events, meanings = append(events, event), append(meanings, sig)
 		}
 	}
+
 	var watcher sync.WaitGroup
 	watcher.Go(func() {
 		for {
@@ -67,6 +68,7 @@ func watchEvents(c chan<- os.Signal, signals []os.Signal) (stop func()) {
 			}
 		}
 	})
+
 	return func() {
 		_ = windows.SetEvent(quit)
 		watcher.Wait()

@@ -60,6 +60,7 @@ A send over quota waits up to 500 ms and is then refused with code 215. A consum
 			if err != nil {
 				return err
 			}
+
 			return f.With(cmd, func(ctx context.Context, c *client.Client) error {
 				quotas, err := readQuotas(ctx, c, subject.String())
 				if err != nil {
@@ -78,6 +79,7 @@ A send over quota waits up to 500 ms and is then refused with code 215. A consum
 			})
 		},
 	}
+
 	f.Add(cmd, env)
 	for _, l := range limitFlags {
 		cmd.Flags().String(l.flag, "", l.usage)

@@ -59,6 +59,7 @@ func (m *memberChanges) apply(ctx context.Context, change func(ctx context.Conte
 		if err != nil {
 			return err
 		}
+
 		err = m.attempt(ctx, leader, change)
 		var refused *console.RefusedError
 		var dial *net.OpError
@@ -73,6 +74,7 @@ func (m *memberChanges) apply(ctx context.Context, change func(ctx context.Conte
 		default:
 			unknown = err
 		}
+
 		select {
 		case <-tick.C:
 		case <-ctx.Done():

@@ -29,6 +29,7 @@ func rejoinNode(ctx context.Context, cmd *cobra.Command, members []*localMember)
 			return err
 		}
 	}
+
 	var restored []memberResult
 	var failures []error
 	for _, r := range all {
@@ -41,6 +42,7 @@ func rejoinNode(ctx context.Context, cmd *cobra.Command, members []*localMember)
 			failures = append(failures, err)
 		}
 	}
+
 	if len(failures) > 0 {
 		return errors.Join(failures...)
 	}

@@ -82,6 +82,7 @@ func (s *script) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
+
 	for i := range p.Remarks {
 		fmt.Fprintln(cmd.ErrOrStderr(), "note:", &p.Remarks[i])
 	}
@@ -92,6 +93,7 @@ func (s *script) run(cmd *cobra.Command) error {
 	for _, note := range slices.Concat(s.ignored(), unusedMounts(s.mountPoints(), dataDir, s.brokerFile())) {
 		fmt.Fprintln(cmd.ErrOrStderr(), "note:", note)
 	}
+
 	o := process.Options{
 		Env:             s.env,
 		Config:          c,
@@ -113,6 +115,7 @@ func (s *script) run(cmd *cobra.Command) error {
 		}
 		return process.RunProxy(cmd.Context(), o)
 	}
+
 	store := filepath.Dir(p.Config.DataDir) // also if RAFTMQ_DATA_DIR has moved the data
 	for _, note := range unreadFiles(store, unreadInStore) {
 		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", note)
@@ -129,6 +132,7 @@ func (s *script) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
+
 	return process.RunBroker(cmd.Context(), o, c.Node, "")
 }
 

@@ -37,6 +37,7 @@ func importStore(store string, c *config.Loaded, log io.Writer) process.Initial 
 	groups := readStoreFile[struct {
 		SubscriptionGroupTable map[string]protocol.SubscriptionGroupConfig
 	}](filepath.Join(store, groupsFile), log)
+
 	marker := filepath.Join(c.DataDir, importedFile)
 	imported, _ := config.ReadFile(marker) // there is none before the first import
 	for line := range strings.Lines(string(imported)) {
@@ -47,6 +48,7 @@ func importStore(store string, c *config.Loaded, log io.Writer) process.Initial 
 			delete(groups.SubscriptionGroupTable, name)
 		}
 	}
+
 	initial := process.Initial{
 		Topics: userTopics(topics.TopicConfigTable, c),
 		Groups: userGroups(groups.SubscriptionGroupTable),

@@ -89,10 +89,12 @@ OBJECT is the name that raftmq tier verify prints. It begins with the broker gro
 			if err != nil {
 				return err
 			}
+
 			printLoss(cmd.OutOrStdout(), r.TierLoss)
 			if dryRun {
 				return command.PrintJSON(cmd, r)
 			}
+
 			err = c.confirmed(cmd, r.Group, "Give these messages up for good?", func(ctx context.Context, leader console.Client) error {
 				return console.TierClient(leader).SkipObject(ctx, r.Group, r.Object)
 			})
@@ -104,6 +106,7 @@ OBJECT is the name that raftmq tier verify prints. It begins with the broker gro
 			return command.PrintJSON(cmd, r)
 		},
 	}
+
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only list the messages")
 	c.add(cmd, env)
 	timeout := cmd.Flags().Lookup("timeout") // the leader reads the object's whole interval
@@ -191,6 +194,7 @@ archive begins as soon as all members reach the store.`,
 			if err != nil {
 				return err
 			}
+
 			out := cmd.OutOrStdout()
 			fmt.Fprintf(out, "Archive %s has %s", g.Archive, command.RoundSize(g.Bytes))
 			if !g.Oldest.IsZero() {
@@ -198,6 +202,7 @@ archive begins as soon as all members reach the store.`,
 			}
 			fmt.Fprintln(out, ". Those that are no longer on the members' disks will be lost.")
 			c.printDiscardLoss(cmd, g.Group)
+
 			if err := c.confirmed(cmd, g.Group, "Discard it?", func(ctx context.Context, leader console.Client) error {
 				return console.TierClient(leader).DiscardArchive(ctx, g.Group, g.Archive)
 			}); err != nil {
@@ -210,6 +215,7 @@ archive begins as soon as all members reach the store.`,
 			return command.PrintJSON(cmd, archiveResult{g.Group, g.Archive})
 		},
 	}
+
 	cmd.Flags().BoolVar(&discard, "discard", false, "give up the archived messages; required")
 	return c.add(cmd, env)
 }

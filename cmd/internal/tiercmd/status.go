@@ -69,6 +69,7 @@ tolerate a failing store for five minutes; --strict does not.`,
 			if err != nil {
 				return err
 			}
+
 			s := status{Findings: tierFindings(cmd.Context(), nodes, groups)}
 			var failures []error
 			for _, group := range groups {
@@ -79,6 +80,7 @@ tolerate a failing store for five minutes; --strict does not.`,
 				}
 				s.Groups = append(s.Groups, g)
 			}
+
 			if err := output.Print(cmd, s, func() { s.print(cmd.OutOrStdout()) }); err != nil {
 				return err
 			}
@@ -94,6 +96,7 @@ tolerate a failing store for five minutes; --strict does not.`,
 			return errors.Join(failures...)
 		},
 	}
+
 	addAllGroups(&a, cmd, env)
 	output.Add(cmd)
 	cmd.Flags().BoolVar(&strict, "strict", false, "also exit with 3 unless the state of every member that answers is on")
@@ -200,12 +203,14 @@ func (s status) print(out io.Writer) {
 			}
 		}
 	}
+
 	command.Table(out, groups)
 	slices.SortFunc(topics[1:], slices.Compare)
 	if len(topics) > 1 {
 		fmt.Fprintln(out)
 		command.Table(out, topics)
 	}
+
 	for _, f := range s.Findings {
 		notes = append(notes, fmt.Sprintf("%s: %s", f.Severity, f.Summary))
 		if f.Detail != "" && !slices.Contains(notes, f.Params["group"]+": "+f.Detail) && !slices.Contains(notes, "  "+f.Detail) {

@@ -79,6 +79,7 @@ func (v *verifier) run(cmd *cobra.Command) (err error) {
 	if v.until != "" && v.check.Until.Before(v.check.Since) {
 		return command.Usagef("--until %s is before --since %s", when.Zoned(v.check.Until), when.Zoned(v.check.Since))
 	}
+
 	nodes, groups, err := selectGroups(&v.admin, cmd)
 	if err != nil {
 		return err
@@ -86,6 +87,7 @@ func (v *verifier) run(cmd *cobra.Command) (err error) {
 	if err := v.tracker.Begin(cmd); err != nil {
 		return err
 	}
+
 	var results []verifyResult
 	var failures []error
 	for _, group := range groups {
@@ -102,6 +104,7 @@ func (v *verifier) run(cmd *cobra.Command) (err error) {
 		fmt.Fprintf(cmd.OutOrStdout(), "%s: %s\n", group, v.summary(r))
 		results = append(results, r)
 	}
+
 	if len(failures) == 0 {
 		failures = append(failures, v.tracker.End())
 	}
@@ -143,6 +146,7 @@ func (v *verifier) verifyGroup(cmd *cobra.Command, nodes *console.Nodes, r *veri
 			return nil
 		}
 	}
+
 	leader, err := command.LeaderClient(nodes, r.Group)
 	if err != nil {
 		return err

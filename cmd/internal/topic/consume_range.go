@@ -197,6 +197,7 @@ func (r *rangeReader) runUntilEnd(ctx context.Context, options client.ConsumerOp
 	for i, q := range r.queues {
 		ends[q] = r.ranges[i].Max
 	}
+
 	options.CommitInterval = consumePause
 	options.Handle = func(ctx context.Context, q client.Queue, messages []*message.Message) client.Result {
 		if end, ok := ends[q]; ok && messages[0].QueueOffset >= end {
@@ -205,6 +206,7 @@ func (r *rangeReader) runUntilEnd(ctx context.Context, options client.ConsumerOp
 		}
 		return handle(ctx, q, messages)
 	}
+
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	warn := options.Failed
@@ -218,6 +220,7 @@ func (r *rangeReader) runUntilEnd(ctx context.Context, options client.ConsumerOp
 	if err != nil {
 		return err
 	}
+
 	var running errgroup.Group
 	running.Go(func() error { defer stop(nil); return consumer.Run(ctx) })
 	err = r.eachQueue(ctx, func(ctx context.Context, i int) error { return r.awaitCommit(ctx, options.Group, i, &passed) })

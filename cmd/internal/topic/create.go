@@ -62,6 +62,7 @@ Neither it nor the queues of such a topic can be changed later.`,
 			return o.client.With(cmd, func(ctx context.Context, c *client.Client) error { return o.run(ctx, cmd, c, change, where) })
 		},
 	}
+
 	o.addSettings(cmd, env, topicattr.OfTopics)
 	cmd.Flags().StringVar(&o.groups, "groups", "", "the number of broker `GROUPS`, or their names separated by commas (default: all)")
 	cmd.Flags().BoolVar(&o.ordered, "ordered", false, "give a new topic a fixed layout, for producers that choose a queue by key")

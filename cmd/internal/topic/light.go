@@ -74,6 +74,7 @@ stores no offsets, and takes no message from a consumer.`,
 			})
 		},
 	}
+
 	f.AddCluster(cmd, env)
 	f.AddBroker(cmd)
 	output.Add(cmd)

@@ -52,6 +52,7 @@ resize for it.`,
 			})
 		},
 	}
+
 	f.Add(cmd, env)
 	cmd.ValidArgsFunction = f.CompleteTopics()
 	cmd.Flags().StringVar(&text, "groups", "", "the number of broker `GROUPS` afterwards, or the names of those to add, separated by commas (default: all)")
@@ -103,6 +104,7 @@ complete, the command takes the steps itself and must keep running.`,
 			})
 		},
 	}
+
 	o.client.Add(cmd, env)
 	cmd.ValidArgsFunction = o.client.CompleteTopics()
 	flags := cmd.Flags()
@@ -144,6 +146,7 @@ func (o *topicResizeCommand) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
+
 	if !plan.Reached {
 		question := fmt.Sprintf("Resize topic %s from %s to %s? It will refuse sends for at least %.0f s.",
 			r.Topic, plan.From, plan.To, placement.RouteDelay.Seconds())
@@ -163,6 +166,7 @@ func (o *topicResizeCommand) run(cmd *cobra.Command) error {
 			return err
 		}
 	}
+
 	fmt.Fprintf(cmd.OutOrStdout(), "topic %s accepts sends to %d queues: %s\n", r.Topic, plan.To.Total(), plan.To)
 	return command.PrintJSON(cmd, resized{Topic: r.Topic, From: plan.From, To: plan.To})
 }

@@ -56,6 +56,7 @@ stay. All topics share one log, so the disk space returns when retention removes
 			return o.client.Connect(func(c *client.Client) error { return o.run(cmd, c, to) })
 		},
 	}
+
 	o.client.Add(cmd, env)
 	o.client.AddBroker(cmd)
 	cmd.ValidArgsFunction = o.client.CompleteTopics()

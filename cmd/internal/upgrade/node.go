@@ -70,10 +70,12 @@ func (o *drainCommand) run(cmd *cobra.Command, name string) error {
 	if err != nil {
 		return err
 	}
+
 	ctx, cancel := invocation.WithSignals(cmd.Context())
 	defer cancel()
 	ctx, stop := command.WithTimeout(ctx, o.timeout)
 	defer stop()
+
 	var d console.Drain
 	said := n.name + " is back in service"
 	if o.undo {

@@ -39,6 +39,7 @@ func nodesOf(c *console.Nodes) []*node {
 			n.groups = append(n.groups, group)
 		}
 	}
+
 	for _, m := range c.Members {
 		n := found[m.Node]
 		if n == nil {
@@ -49,6 +50,7 @@ func nodesOf(c *console.Nodes) []*node {
 			n.leads = append(n.leads, m.Group)
 		}
 	}
+
 	var all []*node
 	for _, n := range found {
 		all = append(all, n)

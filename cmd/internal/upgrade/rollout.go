@@ -39,9 +39,11 @@ also ignores one with fewer than three voters, and checks nothing if the cluster
 		Example: "  raftmq cluster check-rollout -c cluster.yaml --timeout 10m",
 		Args:    command.Usage(cobra.NoArgs),
 	}
+
 	settings.AddFile(cmd)
 	unless := cmd.Flags().String("unless", "", "check nothing if `FILE` exists, which means that the pods do not change")
 	timeout := cmd.Flags().Duration("timeout", time.Minute, "maximum time to wait")
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if settings.File == "" {
 			return command.Usagef("missing flag -c FILE, which names the nodes")

@@ -64,6 +64,7 @@ func (u *upgrade) next(ctx context.Context, left []*step) (*step, error) {
 			return s, u.undo(n, err)
 		}
 	}
+
 	u.say("%s: restarting", n.name)
 	if err := u.restarter.restart(ctx, n); err != nil {
 		return s, u.undo(n, fmt.Errorf("%s was not restarted: %w", n.name, err))
@@ -72,6 +73,7 @@ func (u *upgrade) next(ctx context.Context, left []*step) (*step, error) {
 	if err != nil {
 		return s, u.undo(n, err)
 	}
+
 	s.After = now.version
 	u.say("%s: runs %s", n.name, s.After)
 	if u.wanted != "" && !runs(s.After, u.wanted) {

@@ -43,6 +43,7 @@ are restarted, for example to load a changed cluster file.`,
 		Args: command.Usage(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd) },
 	}
+
 	o.admin.AddPorts(cmd, env)
 	o.admin.NeedToken()
 	o.output.Add(cmd)
@@ -62,6 +63,7 @@ func (o *upgradeCommand) run(cmd *cobra.Command) error {
 	}
 	ctx, cancel := invocation.WithSignals(cmd.Context())
 	defer cancel()
+
 	restarter, err := o.restarter(ctx)
 	if err != nil {
 		return err
@@ -70,6 +72,7 @@ func (o *upgradeCommand) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
+
 	var all, empty []*node
 	for _, n := range allNodes(ctx, c, emptyNodes(ctx, &o.admin, c)) {
 		switch {
@@ -91,6 +94,7 @@ func (o *upgradeCommand) run(cmd *cobra.Command) error {
 		}
 		return o.output.Print(cmd, steps, func() { command.Table(cmd.OutOrStdout(), planTable(steps)) })
 	}
+
 	u := &upgrade{
 		ports:       c.Ports(),
 		empty:       empty,

@@ -106,6 +106,7 @@ func (b *baseline) trafficUntil(s broker.Sample, now time.Time, seconds float32)
 			t.total[columnIn] += float32(n) / seconds
 		}
 	}
+
 	progress := b.progress
 	for i := range s.Consumers {
 		values := idle
@@ -126,6 +127,7 @@ func (b *baseline) trafficUntil(s broker.Sample, now time.Time, seconds float32)
 			t.rows[key{kindConsumer, s.Consumers[i].Name}] = values
 		}
 	}
+
 	for _, topic := range s.Topics {
 		if k, values := (key{kindTopic, topic.Name}), topics[topic.ID]; !values.isIdle() {
 			t.rows[k], t.topicIDs[k] = values, uint64(topic.ID)

@@ -64,9 +64,11 @@ func (st *store) encode(to io.Writer) error {
 	if err != nil {
 		return err
 	}
+
 	le := binary.LittleEndian
 	b := le.AppendUint64([]byte(fileMagic), uint64(st.lossyUntil))
 	z.Write(b) // Close returns the first error of any write
+
 	var pace wait.Pacer
 	for k, s := range st.series {
 		pace.Step()
@@ -103,6 +105,7 @@ func (st *store) decode(from io.Reader) error {
 	if err != nil || !slices.Contains([]string{fileMagic, fileMagicWithRings, fileMagicWithoutIDs}, magic) {
 		return errBadFile
 	}
+
 	all, tracked, in := map[key]*series{}, 0, &fileReader{from: bufio.NewReader(z)}
 	for {
 		if _, err := in.from.Peek(1); errors.Is(err, io.EOF) {
@@ -120,6 +123,7 @@ func (st *store) decode(from io.Reader) error {
 		}
 		all[k] = s
 	}
+
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	st.series, st.tracked, st.lossyUntil = all, tracked, int64(binary.LittleEndian.Uint64(head[len(fileMagic):]))

@@ -36,6 +36,7 @@ func (r *Recorder) RecordNodes(now time.Time, usage map[string]broker.Usage, mem
 				fullest = storage
 			}
 		}
+
 		requests := unknownRow
 		if before := r.reports[node]; before.continuedBy(&u, now) {
 			since, seconds := combine(u.SendLatency, before.SendLatency, -1), float32(now.Sub(before.at).Seconds())
@@ -43,6 +44,7 @@ func (r *Recorder) RecordNodes(now time.Time, usage map[string]broker.Usage, mem
 				quantile(since, 0.5), quantile(since, 0.99)}
 			sends = combine(since, sends, 1)
 		}
+
 		outlook := unknownRow
 		if u.Outlook != (broker.DiskOutlook{}) {
 			outlook[columnDiskHeld] = float32(u.Outlook.Held)
@@ -51,8 +53,10 @@ func (r *Recorder) RecordNodes(now time.Time, usage map[string]broker.Usage, mem
 		r.reports[node] = nodeReport{now, u}
 		rows[key{kindStorage, node}], rows[key{kindRequests, node}] = storage, requests
 	}
+
 	rows[key{kind: kindStorage}] = fullest
 	rows[key{kind: kindRequests}] = row{unknown, unknown, quantile(sends, 0.5), quantile(sends, 0.99)}
+
 	isMember := func(node string) bool { return slices.Contains(members, node) }
 	for node := range r.reports {
 		if !isMember(node) {
@@ -65,6 +69,7 @@ func (r *Recorder) RecordNodes(now time.Time, usage map[string]broker.Usage, mem
 			rows[key{kindOutlook, node}] = unknownRow
 		}
 	}
+
 	r.store.recordNodes(now.Unix(), rows, isMember)
 	r.nodes.Store(&nodeSnapshot{usage, rows})
 }

@@ -159,6 +159,7 @@ func (s *series) add(unix int64, values row, of *[width]column) {
 		if steps != 0 {
 			s.counts[tier] = [width]uint16{}
 		}
+
 		for c, v := range values {
 			if isUnknown(v) {
 				continue
@@ -178,6 +179,7 @@ func (s *series) add(unix int64, values row, of *[width]column) {
 		}
 		points.push(point, 1, r.Points)
 	}
+
 	s.updated = unix
 	if !values.isIdle() {
 		s.active = unix
@@ -233,6 +235,7 @@ func (st *store) keepOnly(sample broker.Sample) {
 func (st *store) recordTraffic(unix int64, t traffic) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
+
 	var evictable []key
 	for k, s := range st.series {
 		if _, isActive := t.rows[k]; isActive || !k.isLimited() {
@@ -245,6 +248,7 @@ func (st *store) recordTraffic(unix int64, t traffic) {
 			evictable = append(evictable, k)
 		}
 	}
+
 	var pace wait.Pacer // only readers of charts wait for the mutex
 	var past *series    // of each new series
 	for k := range t.rows {
@@ -263,6 +267,7 @@ func (st *store) recordTraffic(unix int64, t traffic) {
 			st.lossyUntil = unix
 			continue
 		}
+
 		if past == nil {
 			past = st.idleSeries()
 		}
@@ -270,6 +275,7 @@ func (st *store) recordTraffic(unix int64, t traffic) {
 		st.series[k].topicID = t.topicIDs[k]
 		st.tracked++
 	}
+
 	for k, s := range st.series {
 		pace.Step()
 		if k.isLimited() {

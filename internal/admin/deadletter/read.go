@@ -139,6 +139,7 @@ func (r *Reader) readQueue(ctx context.Context, consumer *client.PullConsumer, q
 		}
 		return err
 	})
+
 	if selected := r.Filter.Offsets; len(selected) > 0 {
 		at, end = max(at, offset.Queue(slices.Min(selected))), min(end-1, offset.Queue(slices.Max(selected)))+1
 	}

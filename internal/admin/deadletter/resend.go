@@ -178,6 +178,7 @@ func (s *Resender) one(ctx context.Context, f *Found) (sent bool, err error) {
 	if err != nil {
 		return false, err
 	}
+
 	if !s.Again {
 		was, err := s.wasSent(ctx, m.Topic, f)
 		if err != nil || was {
@@ -187,6 +188,7 @@ func (s *Resender) one(ctx context.Context, f *Found) (sent bool, err error) {
 			return false, err
 		}
 	}
+
 	if !s.Dry {
 		if why, gone := s.gone.Load(m.Topic); gone {
 			return false, why.(error)
@@ -281,6 +283,7 @@ func (s *Resender) message(f *Found) (*client.Message, error) {
 		Properties: p,
 		UniqueID:   f.ID,
 	}
+
 	poppedFrom := p[message.PropertyDLQOriginTopic]
 	for _, name := range ours {
 		delete(p, name)
@@ -298,6 +301,7 @@ func (s *Resender) message(f *Found) (*client.Message, error) {
 	case f.Topic != "":
 		p[message.PropertyRetryTopic] = f.Topic // consumers see it there
 	}
+
 	p[propertyDeadLetter], p[propertyResent] = s.mark(&f.Letter), s.started
 	if m.UniqueID == "" {
 		m.UniqueID = p[propertyDeadLetter]

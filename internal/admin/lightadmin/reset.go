@@ -33,6 +33,7 @@ func PlanReset(ctx context.Context, c *client.Client, group string, scope admin.
 	if len(d.Missing) > 0 {
 		return nil, fmt.Errorf("broker group %s: %s", d.Missing[0].Broker, d.Missing[0].Error)
 	}
+
 	for _, b := range d.Brokers {
 		r, now := Reader{admin.RegisteredLeader(c, "", b.Broker)}, admin.Position{Queue: client.Queue{Topic: scope.Topic, Broker: b.Broker}}
 		query := &protocol.QueryConsumerOffsetHeader{ConsumerGroup: group, Topic: scope.Topic, SetZeroIfNotFound: true}

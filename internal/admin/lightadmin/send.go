@@ -17,6 +17,7 @@ func HomeQueue(ctx context.Context, c *client.Client, parent, liteTopic string) 
 	if _, err := c.Route(ctx, parent); err != nil {
 		return home, err
 	}
+
 	attempt := 0
 	err = client.Insist(ctx, func() error {
 		route, err := c.RefreshRoute(ctx, parent)
@@ -27,6 +28,7 @@ func HomeQueue(ctx context.Context, c *client.Client, parent, liteTopic string) 
 			home, _ = route.QueueOf(client.Key{LiteTopic: liteTopic})
 			return nil
 		}
+
 		attempt++
 		if len(route.Brokers) > 0 {
 			leader := admin.RegisteredLeader(c, "", route.Brokers[attempt%len(route.Brokers)].Name)

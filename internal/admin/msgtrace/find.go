@@ -35,6 +35,7 @@ func Find(ctx context.Context, sources []Source, key, topic string) (Result, err
 		matches = s.ask(ctx, Query{Key: key, Topic: topic, Archive: true})
 	}
 	matches = distinct(matches)
+
 	r := Result{More: len(matches) > MessagesMax}
 	for _, m := range matches[max(0, len(matches)-MessagesMax):] {
 		q := Query{
@@ -51,6 +52,7 @@ func Find(ctx context.Context, sources []Source, key, topic string) (Result, err
 			r.Messages = append(r.Messages, newTrace(copies))
 		}
 	}
+
 	for _, err := range s.failures {
 		r.Incomplete = append(r.Incomplete, err.Error())
 	}

@@ -38,6 +38,7 @@ func (r Redelivery) Run(ctx context.Context, c *client.Client) (Origin, error) {
 	if err != nil {
 		return Origin{}, fmt.Errorf("%w: %w", ErrRefused, err)
 	}
+
 	var m message.Message
 	err = retry(ctx, admin.RegisteredLeader(c, "", chosen.Broker), r.Timeout, func(ctx context.Context, leader admin.Leader) error {
 		_, at, _ := message.ParseOffsetID(chosen.OffsetID) // the broker wrote it

@@ -117,6 +117,7 @@ func (c Cluster) createOrdered(ctx context.Context, s *survey, change client.Top
 	if err := c.checkLayout(ctx, s, write, chosen); err != nil {
 		return nil, err
 	}
+
 	first, _ := s.newest() // that of an attempt that was interrupted
 	if first == "" {
 		first = chosen[0]
@@ -132,6 +133,7 @@ func (c Cluster) createOrdered(ctx context.Context, s *survey, change client.Top
 	if err := c.commit(ctx, s, write, Change{Layout: write.String(), Selector: sel.Selector}); err != nil {
 		return nil, fmt.Errorf("topic %s may have no queues yet; run the command again: %w", s.topic, err)
 	}
+
 	var all []client.TopicChanged
 	for _, group := range chosen {
 		t := client.TopicChanged{Addr: s.leaders[group], Is: created[0].Is}

@@ -108,6 +108,7 @@ func (op *Operation) Drive(ctx context.Context, c Cluster, report, overdue func(
 	if patience == 0 {
 		patience = unlimited
 	}
+
 	if op.Group != "" {
 		r := &Retirer{
 			Cluster:        c,
@@ -122,9 +123,11 @@ func (op *Operation) Drive(ctx context.Context, c Cluster, report, overdue func(
 		run.overdue, run.persists = overdue, func() bool { return op.Begun || run.state != Active }
 		return run.run(ctx, run.advance)
 	}
+
 	run := (&Resizer{Cluster: c, Topic: op.Topic, Skip: op.Skip, Patience: patience, Report: report}).start()
 	run.overdue, run.persists = overdue, func() bool { return op.Cancel }
 	run.resume(op.Wait, record)
+
 	plan := &Plan{Topic: op.Topic, From: topicattr.Layout{}, To: op.To, Begun: op.Begun}
 	for group := range op.To {
 		plan.From[group], run.groups[group] = 0, true

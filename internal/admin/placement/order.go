@@ -21,12 +21,14 @@ func (c Cluster) checkOrder(ctx context.Context, change client.TopicChange, addr
 	if !namesType && !namesAliases {
 		return nil
 	}
+
 	if addrs == nil {
 		addrs, _ = c.Client.Admin().Leaders(ctx, c.Name)
 	}
 	if len(addrs) < 2 {
 		return nil
 	}
+
 	for _, addr := range addrs {
 		t, err := c.Client.Admin().TopicAt(ctx, addr, change.Name)
 		if err != nil || t == nil || hasAll(t, client.TopicChange{Attributes: change.Attributes}) {

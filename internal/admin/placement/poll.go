@@ -141,6 +141,7 @@ func (p *poller) run(ctx context.Context, step func(context.Context) error) erro
 		p.deadline = time.Now().Add(p.recorded.Left)
 		p.allow(0) // the broker groups have yet to find this leader
 	}
+
 	var reported string
 	var reportedAt time.Time
 	var awaited error
@@ -155,12 +156,14 @@ func (p *poller) run(ctx context.Context, step func(context.Context) error) erro
 		case errors.Is(err, errAgain):
 			continue
 		}
+
 		isNews := err != errPending && err.Error() != reported && (wasCutOff || !isCutOff(err))
 		wasCutOff = isCutOff(err)
 		if !wait.Expired(ctx) {
 			awaited = err
 		}
 		p.recordWait()
+
 		pause, late := p.checkTime(err)
 		if late != nil {
 			return late

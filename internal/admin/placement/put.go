@@ -47,6 +47,7 @@ func (c Cluster) putUnplaced(ctx context.Context, change client.TopicChange, whe
 	if addrs == nil {
 		addrs, missing = c.Client.Admin().Leaders(ctx, c.Name)
 	}
+
 	var all, holders []string
 	var failures []error
 	repeated, queues := true, int32(0)
@@ -65,6 +66,7 @@ func (c Cluster) putUnplaced(ctx context.Context, change client.TopicChange, whe
 	if len(all) == 0 {
 		return nil, missing
 	}
+
 	needsLayout := queues == 0 && where.Ordered == nil && kindOf(change).Is(topicattr.Compacted)
 	if where.Brokers == nil && (len(holders) < len(all) || needsLayout) {
 		// Brokers that cannot answer a survey know no placement.
@@ -84,6 +86,7 @@ func (c Cluster) putUnplaced(ctx context.Context, change client.TopicChange, whe
 			}
 		}
 	}
+
 	changed, err := c.changeTopic(ctx, all, change)
 	return changed, errors.Join(err, missing)
 }

@@ -62,6 +62,7 @@ func (r *Resizer) Plan(ctx context.Context, target Target) (*Plan, error) {
 	if err := s.checkResizable(); err != nil {
 		return nil, err
 	}
+
 	given := !target.Groups.isZero() || target.PerGroup != 0 || target.Total != 0
 	op, err := r.recorded(ctx, s)
 	if err != nil {
@@ -84,6 +85,7 @@ func (r *Resizer) Plan(ctx context.Context, target Target) (*Plan, error) {
 		}
 		return nil, err
 	}
+
 	if err := r.requireHolders(ctx, s); err != nil {
 		return nil, err
 	}
@@ -235,6 +237,7 @@ func (r *resizing) look(ctx context.Context) (*survey, *TopicStatus, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+
 	_, t := s.newest()
 	if t == nil {
 		for group := range r.groups {
@@ -253,6 +256,7 @@ func (r *resizing) look(ctx context.Context) (*survey, *TopicStatus, error) {
 	if t.Version == r.version {
 		return s, t, nil
 	}
+
 	r.version, r.published, r.ends = t.Version, time.Time{}, nil
 	r.enter(fmt.Sprint("version ", r.version), 0)
 	if t.Resize != nil {
@@ -311,11 +315,13 @@ func (r *resizing) advance(ctx context.Context, plan *Plan) error {
 	case rs != nil && rs.To.String() != plan.To.String():
 		return r.errOtherResize(rs)
 	}
+
 	for _, group := range slices.Sorted(maps.Keys(r.groups)) { // invariant 1
 		if err := s.require(group); err != nil && !(rs == nil && r.begun) {
 			return err
 		}
 	}
+
 	switch {
 	case !s.agrees():
 		return r.reconcile(ctx, s, t)
@@ -339,6 +345,7 @@ func (r *resizing) advance(ctx context.Context, plan *Plan) error {
 		}
 		return r.change(ctx, s, rs.To, rs.To.String(), rs.in(Switching))
 	}
+
 	if err := r.awaitRoutes(ctx, before); err != nil { // invariant 2
 		return err
 	}

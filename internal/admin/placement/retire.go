@@ -171,6 +171,7 @@ func (r *retiring) advance(ctx context.Context) error {
 	if s.leaders[r.Group] == "" && r.Force {
 		return r.retireLost(ctx, via)
 	}
+
 	r.lostSince = time.Time{}
 	if err := s.require(r.Group); err != nil {
 		return err
@@ -178,6 +179,7 @@ func (r *retiring) advance(ctx context.Context) error {
 	if err := r.observe(s.status[r.Group].State); err != nil {
 		return err
 	}
+
 	var h Holdings
 	var next string
 	switch r.state {
@@ -278,6 +280,7 @@ func (r *retiring) copyTopics(ctx context.Context, s *survey, topics []HeldTopic
 		if err != nil {
 			return err
 		}
+
 		others, placed := &survey{status: maps.Clone(s.status)}, false
 		maps.DeleteFunc(others.status, func(group string, status *Status) bool {
 			if group == r.Group || !isActive(status) {
@@ -294,6 +297,7 @@ func (r *retiring) copyTopics(ctx context.Context, s *survey, topics []HeldTopic
 		if placed {
 			continue
 		}
+
 		if err := r.requireOthers(ctx, s, t.Name); err != nil {
 			return err
 		}
@@ -301,6 +305,7 @@ func (r *retiring) copyTopics(ctx context.Context, s *survey, topics []HeldTopic
 		if err != nil {
 			return fmt.Errorf("no other broker group can take the sends to topic %s: each is read-only, has the topic read-only, or is being retired", t.Name)
 		}
+
 		change := client.TopicChange{Name: t.Name, ReadQueues: &t.Read, WriteQueues: &t.Write}
 		if _, err := r.Client.Admin().ChangeTopic(ctx, []string{s.leaders[r.Group], s.leaders[chosen[0]]}, change); err != nil {
 			return err

@@ -58,6 +58,7 @@ func (c Cluster) survey(ctx context.Context, topic string, request func(group st
 	if len(brokers) == 0 {
 		return nil, errors.New("no broker group is registered; see: raftmq cluster status")
 	}
+
 	s := &survey{topic: topic, leaders: map[string]string{}, status: map[string]*Status{}, failed: map[string]error{}}
 	for _, b := range brokers {
 		if b.Cluster != brokers[0].Cluster {
@@ -65,6 +66,7 @@ func (c Cluster) survey(ctx context.Context, topic string, request func(group st
 		}
 		s.leaders[b.Name] = b.Leader()
 	}
+
 	var asking sync.WaitGroup // at the same time, so that a broker group that hangs takes no time from the others
 	answers, failures := make([]*Status, len(brokers)), make([]error, len(brokers))
 	for i, b := range brokers {
@@ -73,6 +75,7 @@ func (c Cluster) survey(ctx context.Context, topic string, request func(group st
 		}
 	}
 	asking.Wait()
+
 	for i, b := range brokers {
 		if failures[i] != nil {
 			s.failed[b.Name] = fmt.Errorf("broker group %s: %w", b.Name, failures[i])

@@ -122,6 +122,7 @@ func (c *coordinator) await(ctx context.Context) (op *Operation, _ error) {
 		}
 		return errPending
 	})
+
 	switch {
 	case err != nil:
 		return nil, continuesError{err}

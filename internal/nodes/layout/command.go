@@ -119,12 +119,14 @@ func Apply(l *Layout, c *Command, o *Observed) (*Layout, error) {
 	if o.Reconciles && needsAllReports && !o.HasHeardAll(l) {
 		return nil, ErrUnheard // running nodes would count as down
 	}
+
 	next := draft{l.successor()}
 	next.retire(o)
 	ignoresSpaceOfMoves := c.IgnoreSpace && c.AddGroup == nil && c.Member() == nil
 	if c.plans() || ignoresSpaceOfMoves {
 		next.IgnoreSpace = c.IgnoreSpace // new moves do not inherit it
 	}
+
 	var err error
 	switch {
 	case c.AddNode != nil:
@@ -158,6 +160,7 @@ func Apply(l *Layout, c *Command, o *Observed) (*Layout, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	next.finish()
 	if err := cmp.Or(next.checkPorts(), next.checkViews(l)); err != nil {
 		return nil, err
@@ -217,6 +220,7 @@ func (l draft) addNode(n Node, floating bool) error {
 	if known := l.Node(n.Name); known != nil {
 		return known.update(n)
 	}
+
 	n.RaftHost, n.State = cmp.Or(n.RaftHost, n.Host), Active
 	like, used := l.Nodes[0], l.usedPorts(n.Host)
 	if floating { // a node that inherits the address of a removed one must serve its gRPC clients on the same port
@@ -234,6 +238,7 @@ func (l draft) addNode(n Node, floating bool) error {
 	case n.Port < 0 || n.Port > portMax-portStride:
 		return fmt.Errorf("port %d is not between 1 and %d", n.Port, portMax-portStride)
 	}
+
 	if n.Port == 0 {
 		n.Admin, n.GRPC = listenAddress(like.Admin, n.Host, 1, used), listenAddress(like.GRPC, n.Host, portStride, used)
 		l.Nodes = append(l.Nodes, n)
@@ -244,6 +249,7 @@ func (l draft) addNode(n Node, floating bool) error {
 			return fmt.Errorf("port %d on %s is already used by this cluster; choose another --port", port, n.Host)
 		}
 	}
+
 	n.Admin, n.GRPC = atPort(listenAddress(like.Admin, n.Host, 1, used), n.Port+4), atPort(listenAddress(like.GRPC, n.Host, 1, used), n.Port+5)
 	l.Nodes = append(l.Nodes, n)
 	return nil
@@ -325,9 +331,11 @@ func (l draft) plan(o *Observed) (err error) {
 	if err := l.fitPending(o); err != nil {
 		return err
 	}
+
 	l.dropPending(func(m Move) bool { return l.Node(m.From).State == Active && o.isLost(l.Group(m.Group)) })
 	// A member that is down is a missing copy, so it is replaced first.
 	slices.SortStableFunc(l.Pending, func(a, b Move) int { return oneIf(o.isUp(a.From)) - oneIf(o.isUp(b.From)) })
+
 	for _, m := range l.Pending {
 		g := l.Group(m.Group)
 		if o.isSuspended(g) {
@@ -388,6 +396,7 @@ func (l draft) addGroup(asked *NewGroup, ignoreSpace bool, o *Observed) error {
 	if strings.EqualFold(asked.Name, SetAsideDir) {
 		return fmt.Errorf("%s is the name of a directory on each node; choose another name", asked.Name)
 	}
+
 	p, err := l.plannerAfterMoves(o)
 	if err = cmp.Or(err, l.requireNodes(nodes)); err != nil {
 		return err
@@ -403,6 +412,7 @@ func (l draft) addGroup(asked *NewGroup, ignoreSpace bool, o *Observed) error {
 	if (len(nodes)%2 == 0 && len(asked.Nodes) > 0) || len(nodes) > membersMax {
 		return fmt.Errorf("a broker group needs 1, 3, 5 or 7 nodes, not %d", len(nodes))
 	}
+
 	if g == nil {
 		l.Groups = append(l.Groups, Group{Name: asked.Name, Unlisted: true})
 		g = l.Group(asked.Name)

@@ -187,6 +187,7 @@ func (l draft) changeMember(intent Kind, c *MemberChange, ignoreSpace bool, o *O
 	if err != nil {
 		return err
 	}
+
 	m := g.Member(c.Node)
 	switch count, _ := instancesOn(o.leader(g).Peers, c.Node); {
 	case intent == Remove && m != nil && (m.Removed != 0 || m.Intent.removes()):
@@ -270,12 +271,14 @@ func (l draft) setCount(c *MemberCount, o *Observed) error {
 	if c.Count < 1 || c.Count > membersMax || c.Count%2 == 0 {
 		return fmt.Errorf("a broker group needs 1, 3, 5 or 7 members, not %d", c.Count)
 	}
+
 	names := c.Groups
 	for i := range l.Groups {
 		if g := &l.Groups[i]; len(c.Groups) == 0 && !g.Retired && !o.isSuspended(g) {
 			names = append(names, g.Name)
 		}
 	}
+
 	p, err := l.plannerAfterMoves(o)
 	if err != nil {
 		return err

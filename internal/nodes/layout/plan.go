@@ -39,6 +39,7 @@ func planWithin(s space, l *Layout, balance bool, usable func(node string) bool)
 		return nil, err
 	}
 	p.space = s
+
 	slices.SortStableFunc(p.groups, func(a, b *plannedGroup) int { return cmp.Compare(s.size[b.name], s.size[a.name]) })
 	for _, g := range p.groups {
 		for _, node := range g.before {
@@ -54,6 +55,7 @@ func planWithin(s space, l *Layout, balance bool, usable func(node string) bool)
 	}
 	for balance && (p.spreadZones() || p.evenOut()) { // each step lowers the crowding, or keeps it and lowers the sum of the squared loads
 	}
+
 	var moves []Move
 	for _, g := range p.groups {
 		if p.survivesZoneLoss(g.before) && !p.survivesZoneLoss(g.after) {

@@ -25,6 +25,7 @@ func Reconcile(l *Layout, o *Observed) *Layout {
 	}
 	next.admitGroups(o)
 	next.admitRestored(o)
+
 	for i := range next.Groups {
 		g := &next.Groups[i]
 		if g.Creation != nil {
@@ -41,6 +42,7 @@ func Reconcile(l *Layout, o *Observed) *Layout {
 		next.repair(g, peers, o)
 		next.beginRemoval(g, o)
 	}
+
 	next.recordIdentities(o)
 	next.advance(o)
 	return next.ifChanged(l)

@@ -33,6 +33,7 @@ func Restore(stored *Layout, id string, o *Observed) (*Layout, error) {
 			newest = r
 		}
 	}
+
 	var l *Layout
 	switch {
 	case stored != nil && newest == nil:
@@ -59,6 +60,7 @@ func Restore(stored *Layout, id string, o *Observed) (*Layout, error) {
 	if newest != nil {
 		l.Source = &Source{newest.Cached.ID, newest.Cached.Version}
 	}
+
 	catalog := o.File.Groups[0].Name
 	if l.Group(catalog) == nil {
 		draft{l}.addFromFile(o.File, catalog)
@@ -112,6 +114,7 @@ func (l *Layout) withLateCopy(late *Layout) *Layout {
 			}
 		}
 	}
+
 	for _, n := range late.Nodes {
 		if l.Node(n.Name) == nil {
 			l.Nodes = append(l.Nodes, n)
@@ -123,6 +126,7 @@ func (l *Layout) withLateCopy(late *Layout) *Layout {
 			ours.State = Leaving
 		}
 	}
+
 	l.Version, l.Seeded = max(l.Version, late.Version), l.Seeded && late.Seeded
 	return l
 }

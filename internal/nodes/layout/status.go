@@ -112,10 +112,12 @@ func Describe(l *Layout, o *Observed) *Status {
 		}
 		s.Nodes = append(s.Nodes, ns)
 	}
+
 	s.Rate, s.LeftOut = l.Rate, l.leftOut(o)
 	if l.IgnoreSpace {
 		s.AtRisk = l.atRisk(o)
 	}
+
 	moves := l.Moves()
 	for i, m := range moves {
 		ms := MoveStatus{Move: m, Waiting: l.waiting(m, moves[:i], o)}
@@ -124,6 +126,7 @@ func Describe(l *Layout, o *Observed) *Status {
 		}
 		s.Moves = append(s.Moves, ms)
 	}
+
 	for i := range l.Groups {
 		g := &l.Groups[i]
 		s.Moves = append(s.Moves, l.describeWishes(g, o)...)
@@ -180,6 +183,7 @@ func (l *Layout) describeWishes(g *Group, o *Observed) (all []MoveStatus) {
 		}
 		return []MoveStatus{s}
 	}
+
 	for _, m := range g.Running() {
 		s := MoveStatus{Move: g.stepOf(&m), Kind: cmp.Or(m.Intent, Repair)}
 		switch {

@@ -42,6 +42,7 @@ func run[T any](ctx context.Context, s *Store, request func() (T, error)) (T, er
 	case <-ctx.Done():
 		return none, ctx.Err()
 	}
+
 	done := make(chan error, 1)
 	go func() {
 		err := s.checkRoot()
@@ -51,6 +52,7 @@ func run[T any](ctx context.Context, s *Store, request func() (T, error)) (T, er
 		<-s.requests
 		done <- err
 	}()
+
 	select {
 	case err := <-done:
 		if errors.Is(err, fs.ErrPermission) {

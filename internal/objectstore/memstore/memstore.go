@@ -49,12 +49,14 @@ func (s *Store) serve(ctx context.Context, r Request, effect func() error) (err 
 	if err := objectstore.CheckName(r.Name); err != nil && r.Method != "List" {
 		return err
 	}
+
 	var fault Fault
 	s.mu.Lock()
 	if s.faults != nil {
 		fault = s.faults(r)
 	}
 	s.mu.Unlock()
+
 	if fault.Delay > 0 {
 		select {
 		case <-time.After(fault.Delay):
@@ -64,6 +66,7 @@ func (s *Store) serve(ctx context.Context, r Request, effect func() error) (err 
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
+
 	if fault.Err == nil || fault.LoseResponse {
 		s.mu.Lock()
 		defer s.mu.Unlock()

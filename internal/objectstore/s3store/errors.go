@@ -37,18 +37,21 @@ func (s *Store) retry(ctx context.Context, request func() error) error {
 		if ctx.Err() != nil {
 			break
 		}
+
 		failure = s.explain(err)
 		isFinal := errors.Is(failure, objectstore.ErrNotFound) || errors.Is(failure, objectstore.ErrExists) ||
 			errors.Is(failure, objectstore.ErrMisconfigured) || errors.Is(failure, objectstore.ErrUnreadable)
 		if isFinal || attempt == attemptsMax {
 			return failure
 		}
+
 		pause := s.backoff << (attempt - 1)
 		select {
 		case <-time.After(pause/2 + rand.N(pause/2+1)):
 		case <-ctx.Done():
 		}
 	}
+
 	if failure != nil {
 		return fmt.Errorf("%w; before that: %v", ctx.Err(), failure)
 	}
@@ -90,6 +93,7 @@ func (s *Store) explainResponse(r minio.ErrorResponse) error {
 		s.keys.renewSoon()
 		return fmt.Errorf("%w: %s (%s)", objectstore.ErrMisconfigured, cause, detail)
 	}
+
 	switch r.Code {
 	case "NoSuchKey":
 		return objectstore.ErrNotFound
@@ -122,6 +126,7 @@ func (s *Store) explainResponse(r minio.ErrorResponse) error {
 	case "BadDigest", "InvalidDigest", "XAmzContentSHA256Mismatch":
 		return fmt.Errorf("the data was damaged on its way to the store (%s)", detail)
 	}
+
 	switch {
 	case r.Code == "SlowDown" || r.StatusCode == http.StatusTooManyRequests:
 		return fmt.Errorf("%s is throttling requests (%s)", s.endpoint, detail)

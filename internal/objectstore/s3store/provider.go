@@ -87,6 +87,7 @@ func signForGoogle(request *http.Request, keys Keys) {
 	now, payloadSum := h.Get("X-Amz-Date"), h.Get("X-Amz-Content-Sha256")
 	h.Set("X-Goog-Date", now)
 	h.Set("X-Goog-Content-Sha256", payloadSum)
+
 	var names []string
 	for name := range h {
 		if strings.HasPrefix(name, "X-Amz-") {
@@ -100,10 +101,12 @@ func signForGoogle(request *http.Request, keys Keys) {
 	for _, name := range names {
 		signed, headers = signed+";"+name, headers+name+":"+h.Get(name)+"\n"
 	}
+
 	canonical := strings.Join([]string{request.Method, request.URL.EscapedPath(), "", headers, signed, payloadSum}, "\n")
 	day, _, _ := strings.Cut(now, "T")
 	scope := day + "/auto/storage/goog4_request"
 	toSign := fmt.Sprintf("%s\n%s\n%s\n%x", algorithm, now, scope, sha256.Sum256([]byte(canonical)))
+
 	sum := []byte("GOOG4" + keys.Secret)
 	for _, part := range append(strings.Split(scope, "/"), toSign) {
 		mac := hmac.New(sha256.New, sum)

@@ -62,11 +62,13 @@ func New(o Options) (*Store, error) {
 	if err := s3utils.CheckValidBucketName(o.Bucket); err != nil {
 		return nil, fmt.Errorf("bucket %q: %w", o.Bucket, err)
 	}
+
 	s := &Store{endpoint: o.Endpoint, bucket: o.Bucket, backoff: 200 * time.Millisecond}
 	if o.Prefix != "" {
 		s.prefix = o.Prefix + "/"
 	}
 	s.SetKeys(o.Keys, o.Source)
+
 	s.transport = &transport{
 		next:         newHTTPTransport(o.RootCAs),
 		stallTimeout: stallTimeout,
@@ -229,6 +231,7 @@ func (s *Store) List(ctx context.Context, prefix string) iter.Seq2[objectstore.O
 			}
 			return ctx.Err() // minio-go ends the listing without an error when ctx ends
 		}
+
 		// Only attempts without progress count, or a long listing might never end on a store that throttles.
 		err := s.retry(ctx, func() error {
 			for {

@@ -26,6 +26,7 @@ func (h History) Check(ctx context.Context, l Listing, quick bool) (d Damage, er
 	} else if err != nil {
 		return d, err
 	}
+
 	read := func(name string) error {
 		if quick {
 			return nil
@@ -48,6 +49,7 @@ func (h History) Check(ctx context.Context, l Listing, quick bool) (d Damage, er
 		}
 	}
 	d.Snapshot = len(d.Objects) > 0
+
 	for _, c := range l.Chunks {
 		if c.Last <= newest {
 			continue

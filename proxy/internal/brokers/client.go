@@ -126,6 +126,7 @@ func (b *Client) attempt(ctx context.Context, broker string, attempt int, req *r
 		req = b.Identify(req)
 	}
 	own := b.Credentials(ctx)
+
 	var resp *remoting.Command
 	if strings.HasPrefix(addr, memberPrefix) {
 		resp, err = conns.Invoke(ctx, addr, own.sign(req))
@@ -138,6 +139,7 @@ func (b *Client) attempt(ctx context.Context, broker string, attempt int, req *r
 	if err != nil {
 		return nil, fmt.Errorf("broker %s: %w", broker, err)
 	}
+
 	if resp.Code != protocol.Success && !slices.Contains(ok, resp.Code) {
 		// a binary header may quote bytes that are not UTF-8
 		return nil, &client.ResponseError{Code: resp.Code, Remark: convert.ValidText(resp.Remark), Addr: "broker " + broker}

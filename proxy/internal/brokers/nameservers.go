@@ -37,6 +37,7 @@ func askNameServers(c *client.Client) (addresses, error) {
 			results <- result{answer, err}
 		}()
 	}
+
 	var answers []addresses
 	var failures []error
 	var timeout <-chan time.Time
@@ -59,6 +60,7 @@ func askNameServers(c *client.Client) (addresses, error) {
 			timeout = time.After(LaterAnswersWait)
 		}
 	}
+
 	if len(answers) == 0 {
 		return nil, fmt.Errorf("%w: %w", client.ErrNoNameServer, errors.Join(failures...))
 	}

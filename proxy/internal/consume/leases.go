@@ -106,6 +106,7 @@ func (k *leaseKeeper) changeLease(ctx context.Context, l lease, c leaseChange) (
 	if c.stalled > 0 {
 		req.Ext = append(req.Ext, protocol.Field{Key: protocol.FieldHolderStalled, Value: strconv.Itoa(c.stalled)})
 	}
+
 	resp, err := k.consumer.Brokers.InvokeIdempotent(ctx, l.receipt.BrokerName, req)
 	if err != nil {
 		return l.receipt, leaseError(err)
@@ -114,6 +115,7 @@ func (k *leaseKeeper) changeLease(ctx context.Context, l lease, c leaseChange) (
 	if err := changed.Decode(resp.Ext); err != nil {
 		return l.receipt, err
 	}
+
 	if c.keeps {
 		return l.receipt, nil
 	}

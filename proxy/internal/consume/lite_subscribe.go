@@ -146,6 +146,7 @@ func (c *liteConsumer) apply(ctx context.Context, change protocol.LiteSubscripti
 		c.note(&change)
 		return c.syncAll(ctx, route, names, change)
 	}
+
 	var homes []string
 	for _, name := range change.LiteTopics {
 		if home := brokers.HomeOf(route, name); home != "" && !slices.Contains(homes, home) {
@@ -159,6 +160,7 @@ func (c *liteConsumer) apply(ctx context.Context, change protocol.LiteSubscripti
 		c.forget(change.LiteTopics) // the client keeps what it had
 		return err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, otherGroupsTime)
 	defer cancel()
 	others := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(homes, name) })
@@ -222,6 +224,7 @@ func (c *liteConsumer) send(ctx context.Context, route *client.Route, broker str
 		return nil, err
 	}
 	defer turn.Release(units)
+
 	if change.Action == protocol.LiteCompleteAdd {
 		change.LiteTopics = c.corrected(change.LiteTopics)
 	}
@@ -234,6 +237,7 @@ func (c *liteConsumer) send(ctx context.Context, route *client.Route, broker str
 		change.LiteTopics = atHome(route, broker, change.LiteTopics)
 		c.note(&change)
 	}
+
 	if len(resp.Body) == 0 {
 		return nil, nil
 	}

@@ -23,6 +23,7 @@ func (p *Service) PullMessage(req *pb.PullMessageRequest, stream pb.MessagingSer
 	if err != nil {
 		return err
 	}
+
 	poll, answerBy := pollTime(stream.Context(), req.LongPollingTimeout)
 	ctx, cancel := context.WithDeadline(stream.Context(), answerBy)
 	defer cancel()
@@ -33,6 +34,7 @@ func (p *Service) PullMessage(req *pb.PullMessageRequest, stream pb.MessagingSer
 		}
 		return writePulled(stream, convert.Refuse(pb.Code_ILLEGAL_OFFSET, "offset %d is negative", req.Offset), nil, first)
 	}
+
 	h := protocol.PullMessageHeader{
 		ConsumerGroup:        req.Group.Name,
 		Topic:                q.Topic.Name,

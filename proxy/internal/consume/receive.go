@@ -45,9 +45,11 @@ func (p *Service) ReceiveMessage(req *pb.ReceiveMessageRequest, stream pb.Messag
 			return convert.Refuse(pb.Code_TOO_MANY_REQUESTS, "this client has %d messages that it has not acknowledged", heldMax)
 		}
 	}
+
 	ctx, cancel := context.WithDeadline(stream.Context(), r.answerBy)
 	defer cancel()
 	messages, err := take(ctx)
+
 	if errors.Is(stream.Context().Err(), context.Canceled) {
 		s.leases.renewals.doubtRecent()
 	}

@@ -44,6 +44,7 @@ func (r *receive) takeAnywhere(ctx context.Context) ([]received, error) {
 	if messages := r.takeMostUrgent(ctx); len(messages) > 0 {
 		return messages, nil
 	}
+
 	elsewhere := make(chan struct{}) // closed when another topic has a message
 	watchOtherTopics := sync.OnceValue(func() <-chan struct{} {
 		if r.rotates {
@@ -55,6 +56,7 @@ func (r *receive) takeAnywhere(ctx context.Context) ([]received, error) {
 		}
 		return elsewhere
 	})
+
 	results, turn := make(chan taken), make(chan struct{}, 1)
 	turn <- struct{}{} // for the named group
 	for i, broker := range append([]string{r.broker}, r.others...) {
@@ -69,6 +71,7 @@ func (r *receive) takeAnywhere(ctx context.Context) ([]received, error) {
 			}
 		})
 	}
+
 	var failure error
 	var overdue <-chan time.Time // once the named group is done, the others get no more than their turn
 	var skipped <-chan struct{}  // nil until then, or a slow broker group would never deliver beside a busy topic
@@ -111,6 +114,7 @@ func (r *receive) search(ctx context.Context, until time.Time, turn chan struct{
 				return nil, ctx.Err()
 			}
 		}
+
 		messages, err := r.take(ctx)
 		if len(messages) > 0 {
 			return messages, nil
@@ -122,6 +126,7 @@ func (r *receive) search(ctx context.Context, until time.Time, turn chan struct{
 		if err != nil || !time.Now().Before(until) {
 			return nil, err
 		}
+
 		select {
 		case <-skipped():
 			return nil, nil

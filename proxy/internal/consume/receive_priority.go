@@ -43,12 +43,14 @@ func (r *receive) takeMostUrgent(ctx context.Context) []received {
 		r.fields = floorField(topicattr.NoPriorityOrder)
 		return nil
 	}
+
 	r.fields = floorField(topicattr.LowestPriority)
 	levels := r.askNextPriorities(ctx)
 	best, answered := levels[r.broker]
 	if !answered {
 		return nil
 	}
+
 	one, floor := *r, topicattr.LowestPriority
 	for _, broker := range r.others { // a tie goes to the named group, which changes from receive to receive
 		if level, answered := levels[broker]; answered && level > best {
@@ -60,6 +62,7 @@ func (r *receive) takeMostUrgent(ctx context.Context) []received {
 	if best == noMessage {
 		return nil
 	}
+
 	one.header.PollTime, one.fields = 0, floorField(floor)
 	messages, _ := one.take(ctx) // the search that follows reports errors
 	return messages
@@ -79,6 +82,7 @@ func (r *receive) askNextPriorities(ctx context.Context) map[string]int32 {
 		ExpressionType: r.header.ExpressionType,
 		Expression:     r.header.Expression,
 	}
+
 	answers, awaited := make(chan nextPriority, 1+len(r.others)), 0
 	for _, broker := range append([]string{r.broker}, r.others...) {
 		_, silent := r.consumer.service.silent.names.Load(broker)
@@ -99,6 +103,7 @@ func (r *receive) askNextPriorities(ctx context.Context) map[string]int32 {
 			}
 		})
 	}
+
 	levels := map[string]int32{}
 	for overdue := time.After(TurnMax); awaited > 0; awaited-- {
 		select {

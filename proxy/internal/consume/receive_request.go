@@ -62,6 +62,7 @@ func newReceive(ctx context.Context, req *pb.ReceiveMessageRequest) (*receive, e
 	if err != nil {
 		return nil, err
 	}
+
 	named := req.MessageQueue.GetBroker().GetName()
 	names, err := r.consumer.Cluster.Routes.Readable(ctx, r.topic.Name, named)
 	if err != nil {
@@ -74,6 +75,7 @@ func newReceive(ctx context.Context, req *pb.ReceiveMessageRequest) (*receive, e
 	} else {
 		r.others = names[1:]
 	}
+
 	var poll time.Duration
 	poll, r.answerBy = pollTime(ctx, cmp.Or(req.LongPollingTimeout, r.consumer.Registration.PollTimeout()))
 	r.header = protocol.PopMessageHeader{
@@ -90,6 +92,7 @@ func newReceive(ctx context.Context, req *pb.ReceiveMessageRequest) (*receive, e
 		// A push consumer processes the messages of an answer concurrently, so its order rests on this.
 		OnePerMessageGroup: req.AutoRenew,
 	}
+
 	if r.consumer.readsLiteTopics(ctx, req.Group.Name) {
 		return r, r.forLiteTopics(names, named)
 	}
@@ -120,6 +123,7 @@ func (r *receive) forPush(ctx context.Context, req *pb.ReceiveMessageRequest, le
 	if r.push.listeners == 0 && s.isNode(nil) { // it starts every message in its cache
 		r.push.listeners = unlimitedListeners
 	}
+
 	// Releases before 0.11 told every ordered consumer to keep the order, and assigned single queues to it.
 	byQueue, _ := s.assignments.areQueues()
 	if group.ConsumeMessageOrderly && (byQueue || s.keepsOrderItself(&group)) {
@@ -128,6 +132,7 @@ func (r *receive) forPush(ctx context.Context, req *pb.ReceiveMessageRequest, le
 	if s.leases.renewals.retriesItself.Load() { // it works through an answer in turn, so a message that fails would block the rest
 		r.push.wanted = 1
 	}
+
 	if !req.AutoRenew {
 		r.push.fixedLease = lease
 	}

@@ -65,6 +65,7 @@ func (d *delivery) setSystemProperties(m *message.Message, properties map[string
 		LiteTopic:       optional(properties, PropertyLiteTopic),
 		DeadLetterQueue: deadLetterOrigin(properties),
 	}
+
 	if s.MessageId == "" {
 		s.MessageId = message.OffsetID(m.StoreHost, m.PhysicalOffset)
 	}

@@ -91,6 +91,7 @@ func (p *Service) send(ctx context.Context, s *session.Session, route *client.Ro
 	if isHalf {
 		s.Registration.AddTopic(ctx, route.Topic) // else nobody could ask it what became of the transaction
 	}
+
 	header, id := sendHeader(m), sendID(s)
 	broker, resp, err := p.store(ctx, s, route, m, id, &header)
 	if isOutdated(err) { // the topic was resized while the cached route was not used, or during this call
@@ -106,6 +107,7 @@ func (p *Service) send(ctx context.Context, s *session.Session, route *client.Ro
 	if err != nil {
 		return nil, err
 	}
+
 	var stored protocol.SendMessageResponseHeader
 	if err := stored.Decode(resp.Ext); err != nil {
 		return nil, err
@@ -141,6 +143,7 @@ func (p *Service) store(ctx context.Context, s *session.Session, route *client.R
 		key.Keys = joinKeys(m.SystemProperties.Keys)
 	}
 	targets, err := p.spread.targets(route, m.SystemProperties.GetMessageId(), key)
+
 	for i, t := range targets {
 		h.QueueID = t.queue
 		share, cancel := brokers.ShareOf(ctx, len(targets)-i)
@@ -152,11 +155,13 @@ func (p *Service) store(ctx context.Context, s *session.Session, route *client.R
 			}
 		}
 		req := &remoting.Command{Code: protocol.CodeSendMessageV2, Ext: fields, Body: m.Body, Serialize: remoting.RocketMQ} // cheaper than JSON
+
 		resp, err = s.Brokers.InvokeIdempotent(share, t.broker, req, storedCodes...)
 		cancel()
 		if err == nil || brokers.EffectOf(err) == brokers.Refused {
 			return t.broker, resp, err
 		}
+
 		if brokers.EffectOf(err) == brokers.Doubtful { // the client decides whether to send it again, and only this broker group can recognize that
 			if len(targets) > 1 && !s.Brokers.Reaches(ctx, t.broker) {
 				p.spread.failed(t.broker)
@@ -202,6 +207,7 @@ func storedProperties(m *pb.Message) string {
 			dst = message.AppendProperty(dst, name, value)
 		}
 	}
+
 	for name, value := range m.UserProperties {
 		put(name, value)
 	}
@@ -214,6 +220,7 @@ func storedProperties(m *pb.Message) string {
 	put(message.PropertyProducerGroup, m.Topic.Name)
 	put(convert.PropertyTraceContext, system.GetTraceContext())
 	put(convert.PropertyBornHost, system.BornHost)
+
 	if system.MessageType == pb.MessageType_TRANSACTION {
 		put(message.PropertyTransaction, "true")
 	}

@@ -89,6 +89,7 @@ func (t *telemetryRelay) runningInfo(r *remoting.Request) {
 		r.ReplyCode(protocol.SystemError, err.Error())
 		return
 	}
+
 	properties := t.session.Registration.properties()
 	if held := t.session.Consumer.Held(); held > 0 || t.session.ClientType() == pb.ClientType_PUSH_CONSUMER {
 		properties[protocol.PropertyHeld] = strconv.Itoa(held)
@@ -97,6 +98,7 @@ func (t *telemetryRelay) runningInfo(r *remoting.Request) {
 		"properties": properties, "subscriptionSet": t.session.Registration.Subscriptions(),
 		"mqTable": struct{}{}, "mqPopTable": struct{}{}, "statusTable": struct{}{}, "userConsumerInfo": struct{}{},
 	}
+
 	reply := func(c *pb.TelemetryCommand) {
 		if trace := c.GetThreadStackTrace(); trace != nil {
 			info["jstack"] = trace.GetThreadStackTrace()

@@ -79,6 +79,7 @@ func (s *Session) ServeTelemetry(stream pb.MessagingService_TelemetryServer) err
 	if err := stream.SendHeader(metadata.MD{}); err != nil { // Rust clients wait for it before they say anything
 		return err
 	}
+
 	l := &telemetryStream{out: make(chan *outgoing, StreamQueueMax), ends: stream.Context().Done()}
 	s.Telemetry.add(l)
 	defer func() {
@@ -90,6 +91,7 @@ func (s *Session) ServeTelemetry(stream pb.MessagingService_TelemetryServer) err
 			s.Registration.unregisterProducers()
 		}
 	}()
+
 	heard := make(chan error, 1)
 	go func() { heard <- s.Telemetry.listen(stream, l) }()
 	for {

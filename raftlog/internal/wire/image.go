@@ -89,6 +89,7 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, a *r
 	if err := t.admitBacklog(Backlog{To: id, Term: a.Term, After: offset.Index(a.LastLogIndex), Bytes: a.Size, Snapshot: true}); err != nil {
 		return err
 	}
+
 	p := t.net.Peer(id)
 	l, err := p.dial(t.ctx, purposeInstall)
 	if err != nil {
@@ -97,11 +98,13 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, a *r
 	defer l.Close()
 	stop := context.AfterFunc(t.ctx, func() { l.Close() })
 	defer stop()
+
 	t.net.member.Pin(id, offset.Index(a.LastLogIndex))
 	answer, err := p.install(t.ctx, l, a.Term, image)
 	if err != nil {
 		return err
 	}
+
 	r.Term, r.Success = answer.term, answer.code == installDone
 	if answer.code == installRefused && answer.term <= a.Term {
 		return fmt.Errorf("%w: snapshot %d: %s", errRemote, a.LastLogIndex, answer.reason)

@@ -52,6 +52,7 @@ func (t *Transport) voteCommand(l *link, kind frameKind, body []byte) (any, erro
 	if kind == frameTimeoutNow {
 		return &raft.TimeoutNowRequest{RPCHeader: header}, nil
 	}
+
 	v, err := decodeVote(body)
 	if err != nil {
 		return nil, err
@@ -61,6 +62,7 @@ func (t *Transport) voteCommand(l *link, kind frameKind, body []byte) (any, erro
 		shown, v = t.raft.Candidate(l.from, v)
 		header.ID = []byte(shown)
 	}
+
 	switch kind {
 	case frameVote:
 		return &raft.RequestVoteRequest{

@@ -53,6 +53,7 @@ collected files; review them before you share the archive.`,
 			return o.run(cmd, name)
 		},
 	}
+
 	o.admin.Add(cmd, env)
 	cmd.Flags().StringArrayVar(&o.logs, "log", nil, "log `FILE` of a node to include; may be repeated")
 	cmd.MarkFlagFilename("log")
@@ -101,11 +102,13 @@ func (o *bundleCommand) gather(cmd *cobra.Command, a *archive, logs []logEnd) {
 		a.learn(credentials.Token)
 		a.learn(credentials.Password)
 	}
+
 	var c *config.Config
 	if file != "" {
 		a.learnFile(file)
 		c = addConfiguration(a, file, o.env.Environ)
 	}
+
 	addProgram(a)
 	addEnvironment(a, o.env.Environ)
 	if f, err := o.admin.Look(cmd); err != nil {

@@ -84,6 +84,7 @@ func (a *Agent) apply(ctx context.Context, l *layout.Layout, tasks tasks) (err e
 			a.options.Logger.Info("stopping a member that has moved or is retired", "brokerName", g.Name)
 			a.host.Stop(g.Name)
 		}
+
 		for m, stop := range tasks {
 			if m.Group != g.Name {
 				continue
@@ -98,6 +99,7 @@ func (a *Agent) apply(ctx context.Context, l *layout.Layout, tasks tasks) (err e
 				tasks[withoutPhase(m)] = a.startTask(ctx, m)
 			}
 		}
+
 		if member != nil && member.Removed != 0 {
 			err = errors.Join(err, a.deleteData(g.Name, member.Lineage))
 		}

@@ -23,6 +23,7 @@ func (a *Agent) lead(ctx context.Context, m layout.Move) {
 			b.Node().LimitCopy(m.To, raftlog.CopyLimits{})
 		}
 	}()
+
 	for wait.Sleep(ctx, checkInterval) {
 		b, _ := a.host.Broker(m.Group)
 		if b == nil || b.State() == nil {
@@ -33,6 +34,7 @@ func (a *Agent) lead(ctx context.Context, m layout.Move) {
 		if g := a.Layout().Group(m.Group); !now.Self || g == nil || g.IsOutdated(b.Node().Lineage()) {
 			continue
 		}
+
 		term, cancel := context.WithCancel(ctx)
 		watching := make(chan struct{})
 		go func() {
@@ -115,6 +117,7 @@ func addNew(ctx context.Context, node *raftlog.Node, to *layout.Member) error {
 			return err
 		}
 	}
+
 	if to.NonVoter { // it was added without waiting for its answer
 		wait.Sleep(ctx, time.Second)
 	}
@@ -123,6 +126,7 @@ func addNew(ctx context.Context, node *raftlog.Node, to *layout.Member) error {
 	if at := slices.IndexFunc(instances, func(m raftlog.Member) bool { return m.ID == self }); at >= 0 {
 		instances[at].LastContact = time.Now()
 	}
+
 	slices.SortFunc(instances, func(a, b raftlog.Member) int { return b.LastContact.Compare(a.LastContact) })
 	for _, lost := range instances[min(1, len(instances)):] {
 		if !instances[0].Voter && !to.NonVoter {

@@ -48,6 +48,7 @@ func (m *Manager) settle(h *holding, owner string, v view) {
 		owner:   owner == m.o.Self,
 		rival:   elsewhere || heardRival,
 	}
+
 	wasHeld, hadWon, wasCutOff := h.held, h.won, h.cutOff
 	keepsWinning := hadWon && wasHeld && c.won
 	h.won = c.won
@@ -56,6 +57,7 @@ func (m *Manager) settle(h *holding, owner string, v view) {
 	if c.won {
 		h.wonAt = now
 	}
+
 	if !c.entitles() {
 		m.release(h)
 		return
@@ -67,6 +69,7 @@ func (m *Manager) settle(h *holding, owner string, v view) {
 	if !needsTake || !m.take(h) {
 		return
 	}
+
 	if !wasHeld {
 		m.o.Logger.Info("holding a floating address", "address", h.address, "owner", owner)
 	}

@@ -23,6 +23,7 @@ func (b *switchboard) relay(client net.Conn, c Connection, service string, servi
 	if tcp, ok := client.(*net.TCPConn); ok {
 		tcp.SetLinger(0) // the death of this process resets it too
 	}
+
 	b.tasks.Go(func() {
 		defer client.Close()
 		defer b.o.Link.Reset(client) // some clients ignore a normal close
@@ -35,6 +36,7 @@ func (b *switchboard) relay(client net.Conn, c Connection, service string, servi
 			b.o.Logger.Debug("cannot relay a client", "client", c.Client, "node", p.name, "error", err)
 			return
 		}
+
 		copying, ended := context.WithCancel(p.stream)
 		defer ended()
 		for _, ends := range [][2]net.Conn{{node, client}, {client, node}} {

@@ -64,6 +64,7 @@ func (f *founder) permit(ctx context.Context, peers []raftlog.Peer) (lineage str
 	if err := errors.Join(ctx.Err(), n.adopt(s.layout)); err != nil {
 		return "", err
 	}
+
 	c := n.options.Config()
 	_, givenUp := n.standby.givenUp.Load(f.group)
 	q := question{group: f.group, catalog: c.Brokers[0].Name, bootstrap: c.Bootstrap || givenUp}
@@ -75,6 +76,7 @@ func (f *founder) permit(ctx context.Context, peers []raftlog.Peer) (lineage str
 		return !s.anyNode(func(d description) bool { return d.Node == p.ID || d.Lineages[q.catalog] != "" })
 	})
 	q.confirmed = q.group != q.catalog && (s.oldRelease || s.hasExisted(q)) && n.reachesCatalog(ctx)
+
 	if s.layout = n.layout(); s.layout == nil && s.anyNode(func(d description) bool { return d.Cluster != "" }) {
 		q.confirmed = false // a cluster with an id is about to store its layout again
 	}
@@ -84,10 +86,12 @@ func (f *founder) permit(ctx context.Context, peers []raftlog.Peer) (lineage str
 	if s.layout != nil && !slices.ContainsFunc(c.WithLayout(s.layout).Brokers, isPlaced) {
 		return "", errElsewhere
 	}
+
 	q.backup = n.backupObstacle(ctx, &s, q)
 	if err := s.obstacle(q); err != nil || !s.hasExisted(q) {
 		return "", err
 	}
+
 	n.options.Logger.Warn("all members of the broker group have lost their data; it starts again without its messages", "brokerName", f.group)
 	return identity.ParseLineage(f.Newest()).Successor(identity.Emptied, time.Now()).String(), nil
 }

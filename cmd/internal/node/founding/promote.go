@@ -84,12 +84,14 @@ func (n *Node) planPromotion(ctx context.Context, c *config.Config, p restore.Pr
 	if err != nil {
 		return nil, err
 	}
+
 	restorable := n.lookAtBucket(ctx).restorable
 	for _, source := range sources {
 		one := &promotion{member: firstPresent(c, GroupToRestore(c, source.Group), p.Absent)}
 		if one.member.Name != n.options.Name && !p.DryRun {
 			continue
 		}
+
 		one.PromotedGroup = restore.PromotedGroup{Source: source, Node: one.member.Name, Restorable: restorable[source.Group]}
 		if one.Restored = restore.Finished(one.member); one.Restored == nil {
 			o := restore.Options{

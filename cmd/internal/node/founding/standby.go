@@ -88,6 +88,7 @@ func (n *Node) readBucket(ctx context.Context, v *bucketView) error {
 	if err != nil {
 		return err
 	}
+
 	restorable, backedUp, retired := map[string]time.Time{}, map[string]bool{}, map[string]time.Time{}
 	for _, g := range n.config().Brokers {
 		archives, err := backup.Archives(ctx, n.standby.store, g.Name)
@@ -104,12 +105,14 @@ func (n *Node) readBucket(ctx context.Context, v *bucketView) error {
 			restorable[group] = time.Time{}
 		}
 	}
+
 	slices.SortFunc(entries, func(a, b backup.Entry) int { return a.Alive.Compare(b.Alive) })
 	for _, e := range entries {
 		if _, counts := restorable[e.Group]; counts || e.Cluster == "" {
 			restorable[e.Group] = e.Restorable
 		}
 	}
+
 	maps.DeleteFunc(restorable, func(group string, _ time.Time) bool { return !retired[group].IsZero() })
 	v.restorable, v.backedUp = restorable, backedUp
 	return nil

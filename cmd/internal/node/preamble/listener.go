@@ -97,6 +97,7 @@ func (l *listener) look(c net.Conn) {
 		c.Close()
 		return
 	}
+
 	go func() {
 		defer func() { <-l.silent }()
 		ended := make(chan struct{})
@@ -108,6 +109,7 @@ func (l *listener) look(c net.Conn) {
 			case <-ended:
 			}
 		}()
+
 		_ = c.SetReadDeadline(time.Now().Add(silentFor))
 		ready, err := l.read(c)
 		if err != nil {
@@ -115,6 +117,7 @@ func (l *listener) look(c net.Conn) {
 			return
 		}
 		_ = c.SetDeadline(time.Time{})
+
 		select {
 		case l.ready <- accepted{conn: ready}:
 		case <-l.closed:

@@ -30,6 +30,7 @@ func ListenProxied(ln net.Listener, trusted []netip.Prefix, refused func(balance
 		if !ok || !slices.ContainsFunc(trusted, func(p netip.Prefix) bool { return p.Contains(balancer.AddrPort().Addr().Unmap().WithZone("")) }) {
 			return c, nil
 		}
+
 		raw, c, err := cutHeader(c)
 		if err != nil || raw == nil {
 			return c, err
@@ -39,6 +40,7 @@ func ListenProxied(ln net.Listener, trusted []netip.Prefix, refused func(balance
 			refused(balancer, err)
 			return nil, err
 		}
+
 		client, _, ok := header.TCPAddrs()
 		// A client on the loopback interface of another machine must not get the rights of one on ours.
 		isRemoteLoopback := func() bool { return client.IP.IsLoopback() && !balancer.IP.IsLoopback() }

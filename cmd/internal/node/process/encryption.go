@@ -26,6 +26,7 @@ func (p *process) loadCertificates(node string) error {
 	if t.CertFile == "" {
 		return nil
 	}
+
 	logger := p.logger.Named("tls")
 	c, err := tlsport.Load(tlsport.Files{
 		Certificate: t.CertFile,
@@ -44,6 +45,7 @@ func (p *process) loadCertificates(node string) error {
 	if err := c.Fault(); err != nil {
 		logger.Error("clients that verify certificates will refuse to connect", "error", err)
 	}
+
 	p.certificates = c
 	p.plain.Admitted = func(port, host string) { // raftmq acl check cannot ask NameServers and proxies
 		if p.tlsFailures.Allow(host + " admitted") {

@@ -64,6 +64,7 @@ func (f *floatingService) open(node string) error {
 	if o.Dial == nil {
 		o.Dial = resolve.Dial
 	}
+
 	if !c.FloatingAddress(node).IsValid() {
 		o.Logger.Warn("this node has no floating address, so nobody stands in for it", "next", "add nodes with --host FLOATING_ADDRESS --raft-host HOST")
 	}
@@ -80,6 +81,7 @@ func (f *floatingService) open(node string) error {
 	if !c.Tier.Rehearsal {
 		o.Secrets = p.raftSecrets(c.Brokers[0].Name)
 	}
+
 	if f.link, err = netif.Open(device); err != nil {
 		return err
 	}

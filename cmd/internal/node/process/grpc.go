@@ -25,6 +25,7 @@ func (m *members) grpc(asked context.Context) ([]service, error) {
 	if address == "" {
 		return nil, nil
 	}
+
 	ln, err := m.process.listenGRPC(address)
 	if err != nil && !c.ChoseGRPC(m.node) && errno.Is(err, syscall.EADDRINUSE) {
 		m.process.logger.Warn("gRPC clients are not served: the default gRPC port is in use", "address", address, "next",
@@ -34,6 +35,7 @@ func (m *members) grpc(asked context.Context) ([]service, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	m.grpcAt = c.DialGRPC(m.node)
 	o := m.process.proxyOptions(ln)
 	o.Members = map[string]func(context.Context, net.Conn) error{}
@@ -42,6 +44,7 @@ func (m *members) grpc(asked context.Context) ([]service, error) {
 		o.Members[member.group.Name], byGroup[member.group.Name] = member.serveConn, member
 	}
 	o.MemberFailed = func(group string) bool { return !byGroup[group].knowsUsers() || byGroup[group].isMovingAway() }
+
 	p, err := proxy.New(o)
 	if err != nil {
 		return nil, err
@@ -134,6 +137,7 @@ func RunProxy(ctx context.Context, o Options) error {
 		return err
 	}
 	p.proxyDial = o.ProxyDial
+
 	ln, err := p.listenGRPC(c.GRPC.Listen)
 	if err != nil {
 		return err
@@ -142,6 +146,7 @@ func RunProxy(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
+
 	p.secondGRPCAt = o.SecondGRPC
 	services := append(p.secondGRPC(p.proxyOptions(ln)), service{"grpc port", func(ctx context.Context) error {
 		return p.runProxy(ctx, served, cmp.Or(c.Node, ln.Addr().String()), "cluster")
@@ -155,6 +160,7 @@ func RunProxy(ctx context.Context, o Options) error {
 	}
 	p.startup.set("", errStarting)
 	services = append(services, p.reload(o.Load, nil), service{"start-up", p.announceProxy}, p.healthSocket())
+
 	if err := writePID(o.PidFile); err != nil {
 		return err
 	}

@@ -124,6 +124,7 @@ func newAgent(p *process, node string, environ []string, edited func() *config.L
 		Linger: p.config.Linger,
 		Logger: p.logger.Named("layout"),
 	}
+
 	var read *config.Loaded
 	var file *layout.Layout
 	o.File = func() *layout.Layout {
@@ -132,6 +133,7 @@ func newAgent(p *process, node string, environ []string, edited func() *config.L
 		}
 		return file
 	}
+
 	first := catalogOptions(&p.config.Config)
 	first.Secrets = p.raftSecrets(first.Group)
 	client := broker.NewCatalogClient(func() broker.CatalogOptions {
@@ -144,6 +146,7 @@ func newAgent(p *process, node string, environ []string, edited func() *config.L
 		return now
 	}, p.dial())
 	o.Exchange = client.Report
+
 	atStart := p.config.FileLayout()
 	o.View = func(l *layout.Layout) *layout.Layout { return l.SeenBy(atStart, node) }
 	if o.Own = layout.RegistrationOf(atStart, node); !o.Own.IsNamed() && o.Cached != nil && o.Cached.Has(node) {
@@ -154,8 +157,10 @@ func newAgent(p *process, node string, environ []string, edited func() *config.L
 		p.logger.Warn("ignoring NODE_ZONE", "error", err)
 		o.Own.Zone = ""
 	}
+
 	o.Disks = &p.disks
 	o.DiskLimits = func() (int64, int64) { return diskLimits(p.withLayout(p.lastRead()), node) }
+
 	p.founding = newFounding(p, node, edited)
 	o.Identify, o.Accept = p.founding.Identify, p.founding.Accept
 	a = agent.New(o)

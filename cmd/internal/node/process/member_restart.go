@@ -51,6 +51,7 @@ func (ms *members) run(ctx context.Context, m *member, runInstance func(ctx cont
 		if err == nil || ctx.Err() != nil || runsInOtherProcess {
 			return ms.advise(m, err)
 		}
+
 		if errors.Is(err, vfs.ErrLocked) { // an instance that hangs in a storage call keeps the lock, which keeps the next one away from its files
 			err = fmt.Errorf("%v; it cannot restart while its directory is locked, as it is until a hung storage call returns", cause)
 		} else {
@@ -59,6 +60,7 @@ func (ms *members) run(ctx context.Context, m *member, runInstance func(ctx cont
 		if last := ms.fail(m, err); last != nil {
 			return last
 		}
+
 		if time.Since(began) >= restartPauseMax {
 			pause = 0
 		}
@@ -71,6 +73,7 @@ func (ms *members) run(ctx context.Context, m *member, runInstance func(ctx cont
 			logger.Error("a member has failed and will be restarted; the node continues with its other broker groups", "in", pause)
 			due = time.After(pause)
 		}
+
 		if !m.awaitRestart(ctx, due) {
 			return nil
 		}

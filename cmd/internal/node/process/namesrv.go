@@ -24,6 +24,7 @@ func RunNameServer(ctx context.Context, o Options) error {
 	if err := p.loadCertificates(config.NameServerNode); err != nil {
 		return err
 	}
+
 	ln, err := p.listen("namesrv", c.Namesrv.Listen)
 	if err != nil {
 		return err
@@ -40,6 +41,7 @@ func RunNameServer(ctx context.Context, o Options) error {
 		services = append(services, p.console(console.Options{Listener: admin, NameServer: ln.Addr().String()}))
 	}
 	services = append(services, p.reload(o.Load, nil), p.healthSocket())
+
 	if err := writePID(o.PidFile); err != nil {
 		return err
 	}

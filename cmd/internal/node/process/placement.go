@@ -29,6 +29,7 @@ func placeLeaders(c *config.Config) map[string]placement {
 			memberships[p.ID]++
 		}
 	}
+
 	led := assignment{}
 	for i := range c.Brokers {
 		if g := &c.Brokers[i]; g.Raft.PreferredLeader != "" {
@@ -41,6 +42,7 @@ func placeLeaders(c *config.Config) map[string]placement {
 			led.add(g)
 		}
 	}
+
 	all := map[string]placement{}
 	for node, groups := range led {
 		for turn, g := range groups {
@@ -86,6 +88,7 @@ func (led assignment) add(g *config.Broker) {
 			}
 		}
 	}
+
 	reach(move{group: g})
 	for i := 0; i < len(reached); i++ {
 		for _, other := range led[reached[i]] {
@@ -94,6 +97,7 @@ func (led assignment) add(g *config.Broker) {
 			}
 		}
 	}
+
 	node := slices.MinFunc(reached, func(a, b string) int { return len(led[a]) - len(led[b]) }) // the first of equals has the shortest chain
 	for node != "" {
 		m := moveTo[node]

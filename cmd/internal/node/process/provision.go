@@ -42,6 +42,7 @@ func (m *members) provision(ctx context.Context, member *member) error {
 func (m *members) createInitial(ctx context.Context, member *member) (done Initial, failures error) {
 	var serving sync.WaitGroup
 	defer serving.Wait()
+
 	nameServers, broker := m.process.config.Namesrv.Addrs, member.Status().Address
 	dial := func(dialing context.Context, address string) (net.Conn, error) {
 		if slices.Contains(nameServers, address) {
@@ -61,6 +62,7 @@ func (m *members) createInitial(ctx context.Context, member *member) (done Initi
 		return done, err
 	}
 	defer c.Close()
+
 	for _, topic := range m.initial.Topics {
 		if err := ensureTopic(ctx, c, broker, topic); err != nil {
 			failures = errors.Join(failures, fmt.Errorf("create topic %s: %w", topic.Name, err))

@@ -86,6 +86,7 @@ func (m *members) announce(ctx context.Context) error {
 	p := m.process
 	probe := p.newProbe()
 	defer probe.client.Close()
+
 	tellSystemd, warned := sync.OnceFunc(p.notifier.ready), false
 	pending, opened := slices.Clone(m.list()), time.Now()
 	for len(pending) > 0 {
@@ -94,6 +95,7 @@ func (m *members) announce(ctx context.Context) error {
 		}
 		patient := time.Since(opened) < startPatience
 		probe.reset(patient)
+
 		var ready []*member
 		var waiting error
 		for _, member := range pending {
@@ -110,6 +112,7 @@ func (m *members) announce(ctx context.Context) error {
 			}
 			p.startup.set(member.group.Name, err)
 		}
+
 		if waiting == nil || !patient {
 			if err := m.declareReady(ctx, ready); ctx.Err() != nil {
 				return nil
@@ -130,6 +133,7 @@ func (m *members) announce(ctx context.Context) error {
 			return nil
 		}
 	}
+
 	tellSystemd()
 	if err := m.afterReady(); err != nil {
 		return err

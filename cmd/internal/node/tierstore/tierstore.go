@@ -46,6 +46,7 @@ func open(m machine.Simulated, c *config.Config) (objectstore.Store, error) {
 	if t.Directory != "" {
 		return dirstore.New(vfs.OS(), filepath.ToSlash(Location(c))), nil
 	}
+
 	o := s3store.Options{
 		Endpoint:   t.Endpoint,
 		Region:     t.Region,
@@ -61,6 +62,7 @@ func open(m machine.Simulated, c *config.Config) (objectstore.Store, error) {
 	if o.Keys, o.Source, err = credentialsOf(t, o.RootCAs); err != nil {
 		return nil, err
 	}
+
 	store, err := s3store.New(o)
 	if err != nil {
 		return nil, config.Problems{{Key: "tier", Message: "tier: " + err.Error()}}

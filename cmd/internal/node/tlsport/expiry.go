@@ -53,6 +53,7 @@ func (c *Certificates) Expiries() []Expiry {
 			chains[owner{RoleOwn, subjectOf(own.Leaf)}] = chain
 		}
 	}
+
 	ends := map[owner]time.Time{}
 	for o, chain := range chains {
 		ends[o] = chain[0].NotAfter
@@ -62,6 +63,7 @@ func (c *Certificates) Expiries() []Expiry {
 			}
 		}
 	}
+
 	var all []Expiry
 	for o, at := range ends {
 		all = append(all, Expiry{o.role, o.name, at})

@@ -29,6 +29,7 @@ func loadPair(certificateName, keyName string) (*tls.Certificate, error) {
 	case len(keys.keys) == 0:
 		return nil, keys.noKey()
 	}
+
 	for _, leaf := range certificates.certificates {
 		for _, key := range keys.keys {
 			if public, ok := key.Public().(interface{ Equal(crypto.PublicKey) bool }); ok && public.Equal(leaf.PublicKey) {

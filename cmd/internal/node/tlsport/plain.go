@@ -91,6 +91,7 @@ func (p *PlainClients) Mode(port string) Mode {
 				p.Admitted(port, host)
 			}
 		}()
+
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if !p.allowed {
@@ -99,6 +100,7 @@ func (p *PlainClients) Mode(port string) Mode {
 		if len(p.open) >= p.sweepAt {
 			p.sweep()
 		}
+
 		key := [2]string{port, host}
 		client := cmp.Or(p.clients[key], &PlainClient{Port: port, Host: host, First: time.Now()})
 		if len(p.clients) < plainClientsMax {

@@ -20,6 +20,7 @@ func Find(name string, addresses []netip.Addr) (*net.Interface, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	index := 0
 	for _, address := range addresses {
 		if err := checkUnused(fixed, address); err != nil {
@@ -29,6 +30,7 @@ func Find(name string, addresses []netip.Addr) (*net.Interface, error) {
 			index = fixed[i].LinkIndex
 		}
 	}
+
 	var found *net.Interface
 	switch {
 	case name != "":
