@@ -25,7 +25,7 @@ const (
 // consumers.
 type CapacitySearch struct {
 	SLO      SLO
-	Settings Settings // of each trial; Rate is where the search starts
+	Settings Settings // the settings of each trial; Rate is where the search starts
 	Run      func(context.Context, Settings) (*Run, error)
 	OnTrial  func(Trial) // may be nil
 }

@@ -26,6 +26,6 @@ func (t *Target) FindEndpoint(ctx context.Context) string {
 	if address, told := info["grpcAddress"]; told || isRocketMQ {
 		return address
 	}
-	host, _, _ := net.SplitHostPort(leaders[0]) // of an earlier release, or the user may not ask
+	host, _, _ := net.SplitHostPort(leaders[0]) // the leader runs an earlier release, or the user may not ask
 	return net.JoinHostPort(host, defaultGRPCPort)
 }

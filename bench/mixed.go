@@ -64,7 +64,7 @@ func (s *Settings) validateMixed() (problems []error) {
 // mixedWork is the state of a mixed run.
 type mixedWork struct {
 	r         *running
-	id        uint64 // of the run, in each mark
+	id        uint64 // the id of the run, in each mark
 	payload   *payload
 	queues    [][]client.Queue // by topic
 	shares    []float64        // by topic, the sum of the weights up to it
@@ -75,7 +75,7 @@ type mixedWork struct {
 
 	mu       sync.Mutex
 	statuses map[int64]deliveryStatus // by number, of the messages whose topic has a consumer
-	missing  int64                    // of those, the ones that are acknowledged and have not been consumed
+	missing  int64                    // how many of those are acknowledged and have not been consumed
 	came     time.Time                // when one was last delivered
 	checks   Checks
 }

@@ -58,7 +58,7 @@ func (v *Versus) figures() (all []versusFigure) {
 
 // barChart has a pair of bars for each round. It is nil if a side has no values.
 func (v *Versus) barChart(title string, of func(*Side) []float64, text func(float64) string) *chart {
-	const width = 0.3 // of a bar, in rounds
+	const width = 0.3 // the width of a bar, in rounds
 	a, b := of(v.Sides[0]), of(v.Sides[1])
 	if len(a) == 0 || len(b) == 0 {
 		return nil

@@ -43,7 +43,7 @@ type HostOptions struct {
 // OtherGroup says how to reach another broker group of the cluster.
 type OtherGroup struct {
 	Name      string
-	Addresses []string // of its members' Raft listeners, which are dialled with Raft.Dial in this order
+	Addresses []string // the addresses of its members' Raft listeners, which are dialled with Raft.Dial in this order
 	Secret    []byte   // its Raft secret
 }
 

@@ -102,7 +102,7 @@ type ConsumerGroup struct {
 	DeadLetters int64  `json:"dead_letters"`          // messages retained in its dead-letter topic
 	Abandoned   int64  `json:"abandoned,omitempty"`   // unread messages in topics that it has left, which are not in Lag
 	LiteParent  string `json:"lite_parent,omitempty"` // the topic whose lite topics it reads
-	LiteMode    string `json:"lite_mode,omitempty"`   // of such a group: shared, exclusive or wildcard
+	LiteMode    string `json:"lite_mode,omitempty"`   // the mode of such a group: shared, exclusive or wildcard
 
 	Backlog offset.Backlog `json:"backlog"` // Lag, Retries and the retries in back-off, in parts
 }

@@ -29,10 +29,10 @@ type TierStatus struct {
 	Archive   string // the directory of the broker group's objects, below the prefix
 	Owner     uint32 // rises with each restore, recovery or take-over
 	Intervals int    // that have live messages
-	Bytes     int64  // of their objects
+	Bytes     int64  // the size of their objects
 
 	Lag      time.Duration // the age of the oldest snapshot point that is not archived; 0 if there is none
-	LagBytes int64         // of the log after the end of the archive
+	LagBytes int64         // the size of the log after the end of the archive
 	Problem  string        // the last error; "" once the failed step has succeeded
 	Failing  time.Duration // for how long that step has failed
 
@@ -47,14 +47,14 @@ type TierCheck struct {
 	// Since and Until, unless zero, select the intervals with messages that were stored between them.
 	Since  time.Time `json:"since,omitzero"`
 	Until  time.Time `json:"until,omitzero"`
-	Cursor string    `json:"cursor,omitempty"` // of the previous step's report
+	Cursor string    `json:"cursor,omitempty"` // the cursor of the previous step's report
 }
 
 // TierReport is the result of one step of [TierAdmin.Verify].
 type TierReport struct {
 	Intervals      int               `json:"intervals"`
 	Messages       int64             `json:"messages"`            // in the intervals that were read
-	Bytes          int64             `json:"bytes"`               // of the objects that were checked
+	Bytes          int64             `json:"bytes"`               // the size of the objects that were checked
 	RemainingBytes int64             `json:"remaining_bytes"`     // for further steps
 	Reached        time.Time         `json:"reached,omitzero"`    // store time of the newest message that was checked
 	Damaged        map[string]string `json:"damaged"`             // what is wrong, by the name of the object

@@ -44,7 +44,7 @@ func restoreDots(name string) string { return strings.ReplaceAll(name, hiddenDot
 // step is one element of the path to a key.
 type step struct {
 	field *field
-	label string // of a labelled block
+	label string // the label of a labelled block
 }
 
 // path resolves the parts of a dotted key from s. It returns nil if there is no such key.

@@ -18,7 +18,7 @@ const (
 	// valuesMax bounds the values that YAML aliases and HCL's for expressions produce from a short text.
 	valuesMax = 1_000_000
 	depthMax  = 32
-	keysMax   = 1000 // of one block
+	keysMax   = 1000 // the most keys of one block
 	// problemsMax is the number of problems after which a file is not examined further.
 	problemsMax = 1000
 )

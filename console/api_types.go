@@ -38,7 +38,7 @@ type Message struct {
 	Deliveries int32             `json:"deliveries"` // before this one
 	Properties map[string]string `json:"properties"`
 	Size       int               `json:"size"`     // bytes of the body
-	Encoding   string            `json:"encoding"` // of Body: text or base64
+	Encoding   string            `json:"encoding"` // the encoding of Body: text or base64
 	Body       string            `json:"body"`
 	Cut        bool              `json:"cut,omitempty"`  // Body is only its beginning
 	Flag       int32             `json:"flag,omitempty"` // the application's own

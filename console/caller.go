@@ -25,7 +25,7 @@ type caller struct {
 
 	user       string // claimed; logins say where it is verified
 	password   string
-	key        *access.Key // of the password, or the one that verified the user's signature
+	key        *access.Key // the key of the password, or the one that verified the user's signature
 	signatures signatures
 
 	action string // identifies the click in the audit log; a page may send several requests for it

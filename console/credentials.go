@@ -25,7 +25,7 @@ type Credentials struct {
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 
 	// The remaining fields are set when a node acts on behalf of its client.
-	key         *access.Key // of User, instead of Password
+	key         *access.Key // the key of User, instead of Password
 	clientHost  string      // the client's host
 	delegated   bool        // the client does not have the token
 	peerSecrets [][]byte

@@ -61,7 +61,7 @@ type NodeMember struct {
 	MemberView
 	Admin   string    `json:"admin"`
 	PID     int       `json:"pid"`
-	Version string    `json:"version"` // of the process
+	Version string    `json:"version"` // the version of the process
 	Started time.Time `json:"started,omitzero"`
 }
 

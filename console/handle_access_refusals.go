@@ -69,7 +69,7 @@ func (c Client) Access(ctx context.Context, group string) (a Access, err error) 
 type Checking struct {
 	On       bool      `json:"on"` // such requests are refused; otherwise they would be
 	Users    int       `json:"users"`
-	Requests []Refused `json:"requests"`         // of the last minutes, the most frequent first
+	Requests []Refused `json:"requests"`         // the refused requests of the last minutes, the most frequent first
 	Silent   []string  `json:"silent,omitempty"` // members that did not answer, with the reason
 	// Gaps says what else Requests leaves out of the period that was asked for.
 	Gaps []*Sentence `json:"gaps,omitempty"`

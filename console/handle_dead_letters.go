@@ -57,7 +57,7 @@ func parseDeadLetterFilter(query url.Values) (deadletter.Filter, error) {
 // deadLetterQueue reads the dead letters of the consumer group in a request's path from the local member. Brokers write
 // all of them to queue 0.
 type deadLetterQueue struct {
-	ctx    context.Context // of the request
+	ctx    context.Context // the context of the request
 	member inspectable
 	caller *caller
 	filter deadletter.Filter

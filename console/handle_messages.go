@@ -32,7 +32,7 @@ type messageHandler struct {
 const (
 	messagesMax = 256     // in one answer
 	excerptMax  = 1 << 10 // bytes of each body there
-	bodyMax     = 1 << 20 // of a message that is asked for by itself
+	bodyMax     = 1 << 20 // the largest body of a message that is asked for by itself
 	scannedMax  = 2048    // messages that one request for a filtered list reads
 )
 
@@ -182,7 +182,7 @@ type NewMessage struct {
 	Keys string `json:"keys,omitempty"` // separated by spaces
 	// Priority is for a topic of type PRIORITY: 0 or more, and higher is more urgent.
 	Priority *int32 `json:"priority,omitempty"`
-	Encoding string `json:"encoding,omitempty"` // of Body: text, the default, or base64
+	Encoding string `json:"encoding,omitempty"` // the encoding of Body: text, the default, or base64
 }
 
 // decode decodes the body. It refuses a negative priority, and property separators, which would inject other

@@ -24,7 +24,7 @@ type feedKey struct {
 	mayChange                    bool
 	token, user, secret, anyNode string
 	delegated, person            string
-	host                         string // of a user, whose rules may depend on it
+	host                         string // the host of a user, whose rules may depend on it
 }
 
 func (h *watchHandler) keyOf(r *http.Request) feedKey {

@@ -12,7 +12,7 @@ import (
 // BlockError is the ErrDamaged of a block that does not fit its seal. [Store.Repair] may be able to write it again.
 type BlockError struct {
 	Queue Key
-	First offset.Queue // of the block
+	First offset.Queue // the first offset of the block
 }
 
 func (e *BlockError) Error() string {

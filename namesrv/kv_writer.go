@@ -35,7 +35,7 @@ type kvChange struct {
 type kvWrite struct {
 	kvChange
 	request  *remoting.Request
-	deadline time.Time // of the wait for a leader
+	deadline time.Time // the end of the wait for a leader
 }
 
 // brokersDue says what a NameServer still expects after its start.

@@ -13,15 +13,15 @@ import (
 // costs the same for any number of topics, and leaves all other routes cached.
 type routeIndex struct {
 	topics         map[string]*indexedTopic
-	revision       uint64 // of the latest change
-	groupsRevision uint64 // of the latest change of a broker group
+	revision       uint64 // the revision of the latest change
+	groupsRevision uint64 // the revision of the latest change of a broker group
 }
 
 // indexedTopic is a topic that at least one broker group has.
 type indexedTopic struct {
 	name     string   // shared with the keys of group.topics
 	groups   []*group // sorted by name, including those without members
-	revision uint64   // of the latest change of groups, or of the topic's queues in one of them
+	revision uint64   // the revision of the latest change of groups, or of the topic's queues in one of them
 }
 
 func (x *routeIndex) nextRevision() uint64 {

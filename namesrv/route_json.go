@@ -17,7 +17,7 @@ func (r routeJSON) Encode() []byte {
 	if r.OrderTopicConf != "" { // arbitrary text
 		return protocol.TopicRouteData(r).Encode()
 	}
-	const usualBrokerBytes = 256 // of a broker's entries in both lists
+	const usualBrokerBytes = 256 // the size of a broker's entries in both lists
 	b := make([]byte, 0, usualBrokerBytes*len(r.BrokerDatas))
 	b = append(b, `{"brokerDatas":[`...)
 	for _, d := range r.BrokerDatas {

@@ -26,8 +26,8 @@ type Options struct {
 	// Dial opens connections to NameServers and brokers. Default TCP.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 
-	MessageBytesMax int           // of a body; default 4 MiB
-	DelayMax        time.Duration // of a message with a delivery time; default 40 days
+	MessageBytesMax int           // the largest size of a body; default 4 MiB
+	DelayMax        time.Duration // the longest delay of a message with a delivery time; default 40 days
 	// SessionsMax is how many clients may have a request or stream open, or hold messages. More are refused until one of
 	// them is done. Default 10,000.
 	SessionsMax int

@@ -36,7 +36,7 @@ type admission struct {
 	updated  wait.Bell
 
 	mu          sync.Mutex
-	term        uint64 // of the leadership to which the fields below belong
+	term        uint64 // the term of the leadership to which the fields below belong
 	reports     map[ServerID][]byte
 	absentSince map[ServerID]time.Time
 	voters      []ServerID
@@ -47,7 +47,7 @@ type admission struct {
 	dispensable []diskspace.Voter
 	awaited     offset.Index // an entry that was appended before awaitedAt
 	awaitedAt   time.Time
-	settled     basis // of the last update, if the passing of time alone cannot change its result
+	settled     basis // the basis of the last update, if the passing of time alone cannot change its result
 }
 
 // basis is what an update depends on, besides the followers. It stays the same while the group is idle.
@@ -315,12 +315,12 @@ func (a *admission) fullDisks(in *instance) []ServerID {
 type diskLimits [diskspace.Essential]diskLimit
 
 type diskLimit struct {
-	bytes  int64  // of proposer.admitted
+	bytes  int64  // the limit of proposer.admitted
 	node   string // whose disk sets the limit
-	free   int64  // of that disk
+	free   int64  // the free space of that disk
 	remark string // replaces node and free in the refusal
 
-	setAsideFrom int64 // of proposer.admitted: where the space that is set aside begins
+	setAsideFrom int64 // the value of proposer.admitted at which the space that is set aside begins
 	overdraft    int64 // how much of that space proposals of this priority may take
 }
 

@@ -29,9 +29,9 @@ const (
 type BackupManifest struct {
 	Format  int       `json:"format"`
 	Group   string    `json:"group"`
-	UUID    string    `json:"uuid"`    // of the group
+	UUID    string    `json:"uuid"`    // the UUID of the group
 	Member  ServerID  `json:"member"`  // that was copied
-	Version string    `json:"version"` // of the program that wrote it
+	Version string    `json:"version"` // the version of the program that wrote it
 	Created time.Time `json:"created"`
 	// Level is the feature level that a program must know to read it.
 	Level uint32 `json:"level"`

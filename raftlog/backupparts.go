@@ -105,7 +105,7 @@ type Restorer struct {
 	dir       string
 	visitor   BackupVisitor
 	source    commitlog.UUID  // the lineage of the copies; zero before the first
-	last      commitlog.Entry // of the log so far
+	last      commitlog.Entry // the last entry of the log so far
 	finished  bool
 	until     time.Time // see StopAt
 	keep      offset.Index

@@ -28,8 +28,8 @@ type BackupReader struct {
 
 	parts *archive.Reader
 	group commitlog.UUID
-	last  offset.Index    // of the entry that was read last
-	end   offset.Physical // of that entry
+	last  offset.Index    // the index of the entry that was read last
+	end   offset.Physical // the end of that entry
 }
 
 // BackupPoint is how far a backup has been verified.

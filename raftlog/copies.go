@@ -65,7 +65,7 @@ type copyState struct {
 
 	credit     int64 // bytes that the rate allows
 	creditedAt time.Time
-	logEnd     offset.Physical // of the leader at creditedAt
+	logEnd     offset.Physical // the log end of the leader at creditedAt
 
 	room    wire.Room // the member's last answer, less what it had yet to store
 	granted int64     // bytes admitted since that answer

@@ -53,7 +53,7 @@ type fitnessWatch struct {
 	transfer  func(ctx context.Context, member string) error
 	logger    hclog.Logger
 
-	term        uint64                 // of the last look; run owns it and the next two fields
+	term        uint64                 // the term of the last look; run owns it and the next two fields
 	unfit       map[ServerID]Fitness   // at the last look
 	fitterSince map[ServerID]time.Time // since when a member has been fitter than this leader at every look
 

@@ -31,7 +31,7 @@ type snapshotRebuilder struct {
 	store     *storage
 	newReplay func() Replay
 
-	retryAt     map[offset.Index]time.Time // of the snapshots whose rebuild has just failed
+	retryAt     map[offset.Index]time.Time // the next attempts of the snapshots whose rebuild has just failed
 	madeRoomFor offset.Index               // the last snapshot for which another was removed
 }
 

@@ -85,7 +85,7 @@ type spaceWatch struct {
 	last    atomic.Pointer[measurement]     // never nil
 
 	mu      sync.Mutex
-	note    diskspace.Note // of the leader, which may be this member
+	note    diskspace.Note // the note of the leader, which may be this member
 	hasNote bool           // the leader's last heartbeat had a note
 	notedAt time.Time
 }

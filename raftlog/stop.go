@@ -30,7 +30,7 @@ type fate struct {
 	failing sync.Once
 	stopped chan struct{} // closed when raft is about to end
 	ending  sync.Once
-	step    atomic.Pointer[string] // of the stop that is under way
+	step    atomic.Pointer[string] // the step of the stop that is under way
 }
 
 func newFate(log func(error), cut func()) *fate {

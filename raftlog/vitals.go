@@ -25,7 +25,7 @@ type vitalsBoard struct {
 
 	mu        sync.Mutex
 	agreed    *time.Duration // nil while unknown
-	term      uint64         // of the leadership in which the followers have answered
+	term      uint64         // the term of the leadership in which the followers have answered
 	followers map[ServerID]condition
 }
 

@@ -16,11 +16,11 @@ const (
 // turns keeps the requests of a connection whose large answers are not made before the peer has taken the earlier ones.
 // Those that came first are answered first.
 type turns struct {
-	count atomic.Int64 // of waiting
+	count atomic.Int64 // the length of waiting
 
 	mu      sync.Mutex
 	waiting []turn
-	serving sync.WaitGroup // of at most turnsAtOnce goroutines, and those of start
+	serving sync.WaitGroup // it counts at most turnsAtOnce goroutines, and those of start
 	busy    int            // how many run
 	closed  bool
 }

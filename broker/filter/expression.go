@@ -11,12 +11,12 @@ const LengthMax = 64 << 10
 // Expression is a compiled condition.
 type Expression struct {
 	root  node
-	names map[string]int // of the properties that it asks for: their places in what nodes are given
+	names map[string]int // the properties that it asks for, with their places in what nodes are given
 }
 
 // Error is a mistake in an expression.
 type Error struct {
-	Position int // of the character where the mistake is, the first is 1
+	Position int // the position of the character where the mistake is, the first is 1
 	Problem  string
 }
 

@@ -255,7 +255,7 @@ func init() {
 // Take describes the messages that one pop leases and skips in one queue.
 type Take struct {
 	GroupQueue
-	Generation uint32 // of the consumer offset, see OffsetCommit
+	Generation uint32 // the generation of the consumer offset, see OffsetCommit
 	Fence      int64  // ms
 	Lease      time.Duration
 	Attempt    uint32 // hash of an ordered pop's attempt id, with which a repeated pop gets the same messages; 0 if there is none

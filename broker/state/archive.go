@@ -132,10 +132,12 @@ func init() {
 
 // Tier names the archive and says who may change it.
 type Tier struct {
-	Name     tier.Archive
-	Owner    uint32 // from 1; see tier.Claim
-	Lineage  string // of the broker group that claimed Owner. After a restore or a recovery it differs from raftlog.Node.Lineage until the leader has claimed anew
-	ReadOnly bool   // the broker group reads the archive, but neither claims it nor writes or deletes objects
+	Name  tier.Archive
+	Owner uint32 // from 1; see tier.Claim
+	// Lineage is the lineage of the broker group that claimed Owner. After a restore or a recovery it differs from
+	// raftlog.Node.Lineage until the leader has claimed anew.
+	Lineage  string
+	ReadOnly bool // the broker group reads the archive, but neither claims it nor writes or deletes objects
 }
 
 // OwnedBy reports whether the log lets the broker group with the given lineage (raftlog.Node.Lineage) write and delete
@@ -154,7 +156,7 @@ type Archive struct {
 	Intervals []*ArchivedInterval
 	// Records has those too whose objects still wait to be deleted. The newest interval is always among them.
 	Records []*ArchivedInterval
-	Bytes   int64 // of the live classes and their indexes
+	Bytes   int64 // the size of the live classes and their indexes
 }
 
 // IndexClass stands for the index of an interval where a class is expected. The index is dropped with the last class.
@@ -167,7 +169,7 @@ const IndexClass uint8 = math.MaxUint8
 // or missing, and consumers pass over it. So they do with one that was corrupt in the log of the only member.
 type ArchivedInterval struct {
 	tier.Interval
-	GroupTime  int64           // of its snapshot point, ms
+	GroupTime  int64           // the time of its snapshot point, ms
 	Retentions []time.Duration // by class ID, the longest retention of the class's topics at the upload; 0 is unlimited
 	Dropped    []DroppedClass
 	Damaged    bool // it lost an object while it was in the log, and was neither uploaded again nor skipped since

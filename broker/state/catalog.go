@@ -81,14 +81,14 @@ func (k CatalogKey) section() catalogSection { return catalogSection{k.Kind, k.S
 type CatalogRecord struct {
 	CatalogKey
 	Value    string // "" in a tombstone
-	Revision uint64 // of the last change
+	Revision uint64 // the revision of the last change
 	Created  uint64 // the revision since which the record has existed without interruption; 0 in a tombstone
 }
 
 // CatalogPosition says how far the catalog, or a broker group's copy of it, has come.
 type CatalogPosition struct {
 	Epoch    string // identifies one catalog; "" if there is none. Revisions of different epochs are unrelated
-	Lineage  string // of the broker group that holds the table, when it wrote the position. A restore or a recovery changes a group's lineage
+	Lineage  string // the lineage of the broker group that holds the table, when it wrote the position. A restore or a recovery changes a group's lineage
 	Revision uint64 // the last revision of the catalog that the table includes completely
 	Horizon  uint64 // the catalog has no tombstones of this or an earlier revision; 0 in a copy
 	Version  uint64 // counts the commands that changed the table

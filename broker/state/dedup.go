@@ -51,7 +51,7 @@ type dedupIndex struct {
 
 type generation struct {
 	topic   uint32
-	first   offset.Physical // of its first message
+	first   offset.Physical // the position of its first message
 	began   int64           // store time, ms
 	expires int64           // the same, of the end of its last window
 	places  fingerprintTable

@@ -16,7 +16,7 @@ import (
 type commandSpec struct {
 	kind  Kind
 	name  string
-	level uint32 // of the group, from which on it may be proposed; 0 is any
+	level uint32 // the feature level from which it may be proposed; 0 is any
 	apply func(m *machine, e entry, payload []byte, r *raftlog.Result)
 
 	// priority says how much of the disk reserve the command may use. It must be at least Consuming. Commands that copy a
@@ -26,7 +26,7 @@ type commandSpec struct {
 	// Unblocking. It is nil if the command names no consumer group.
 	serves func(payload []byte, h logHolder) bool
 
-	payload   string // of what it consists
+	payload   string // the fields of which it consists
 	onlyIf    string // its precondition
 	otherwise string // the result if that does not hold
 }

@@ -40,7 +40,7 @@ var leasesOf = registerTable(
 
 // leases are those of one queue.
 type leases struct {
-	key    string // of the consumer offset, with which that of each block begins
+	key    string // the key of the consumer offset, with which that of each block begins
 	blocks map[int64]*leaseBlock
 	taken  int
 

@@ -131,8 +131,8 @@ func (known parentFirsts) get(s *State, topic uint32, queue int32) offset.Queue 
 // LightRead asks for messages of a light queue.
 type LightRead struct {
 	Queue    string
-	Count    int                       // of messages to return at most
-	BytesMax int                       // of their stored bytes, except that the first message is returned whatever its size
+	Count    int                       // the number of messages to return at most
+	BytesMax int                       // the limit of their stored bytes, except that the first message is returned whatever its size
 	WantsTag func(tagsCode int64) bool // nil accepts all
 	Wants    func(stored []byte) bool  // nil accepts all
 	// Reserve is asked for memory before a message is read that would be the first. The read ends if it reports false.

@@ -37,7 +37,7 @@ type numbering struct {
 // renumbering is one applied renumberQueues command.
 type renumbering struct {
 	base      offset.Queue    // a multiple of blockSize; the next message of each queue gets an offset in [base, base+blockSize)
-	position  offset.Physical // of its entry. The lost part of the log had used the positions from about here on
+	position  offset.Physical // the position of its entry. The lost part of the log had used the positions from about here on
 	lastWrite offset.Queue    // wall time (µs) of the last entry before it
 }
 

@@ -84,7 +84,7 @@ var errArchiveBehind = fmt.Errorf("%w: this member is catching up, and does not 
 type coldArchive struct {
 	archive *Archive
 	end     offset.Physical // where the log begins
-	count   int             // of the archive's intervals that begin before end
+	count   int             // the number of the archive's intervals that begin before end
 }
 
 // Len implements tier.Intervals.

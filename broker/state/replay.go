@@ -90,7 +90,7 @@ func (r *Replay) WriteSnapshot(w io.Writer) error {
 type ReplayPoint struct {
 	Applied  offset.Index
 	Snapshot []byte
-	Begins   []queueBegin // of the messages that were counted
+	Begins   []queueBegin // the beginnings of the messages that were counted
 }
 
 // Point returns what ResumeReplay needs to continue after the last entry.

@@ -26,7 +26,7 @@ type Remark struct {
 	Value  string
 	Text   string
 
-	file, line int // of the first place
+	file, line int // the file and line of the first place
 }
 
 func (r *Remark) String() string {
@@ -50,7 +50,7 @@ type Result struct {
 
 // conversion is one call of Convert.
 type conversion struct {
-	files    []*file // of brokers
+	files    []*file // the files of brokers
 	proxies  []*file
 	config   config.Config
 	remarks  []Remark

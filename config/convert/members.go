@@ -12,7 +12,7 @@ import (
 
 const (
 	clientPort = 10911 // RocketMQ's listenPort
-	raftPort   = 40911 // of the first member on a host
+	raftPort   = 40911 // the port of the first member on a host
 )
 
 // member is one broker of a group, as its file or the dLegerPeers of the others tell.

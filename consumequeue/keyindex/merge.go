@@ -185,7 +185,7 @@ func (s *Store) removeRuns(covered []header) error {
 // cursor reads the entries of a run in their order.
 type cursor struct {
 	file    vfs.File
-	rank    int // of the run among the sources
+	rank    int // the rank of the run among the sources
 	unread  int // entries in the file from at on
 	at      int64
 	entries []Entry // that were read and not yet taken

@@ -17,7 +17,7 @@ import (
 type release struct {
 	version string    // a semantic version without a leading v
 	commit  string    // "" outside of a clone; ends with -dirty if files differ from it
-	time    time.Time // of the commit; each packed file gets it
+	time    time.Time // the time of the commit; each packed file gets it
 	source  string    // the root of the repository
 	work    string    // scratch
 	files   string    // the finished files, in work

@@ -37,7 +37,7 @@ type AdoptRequest struct {
 // Inventory lists what a broker group has that must be the same in the whole cluster.
 type Inventory struct {
 	CatalogGroup string          `json:"catalogGroup"` // the first broker group in its cluster file
-	Epoch        string          `json:"epoch"`        // of the catalog that it follows, or holds and may serve; "" if none
+	Epoch        string          `json:"epoch"`        // the epoch of the catalog that it follows, or holds and may serve; "" if none
 	Revision     uint64          `json:"revision"`
 	Items        []InventoryItem `json:"items"`
 	More         bool            `json:"more"`

@@ -20,7 +20,7 @@ type InvokeFunc func(ctx context.Context, code int32, header protocol.Header, bo
 
 // Leader sends requests to the leader of one broker group.
 type Leader struct {
-	Name   string // of the broker group, or the broker's address if the user gave only that
+	Name   string // the name of the broker group, or the broker's address if the user gave only that
 	Invoke InvokeFunc
 }
 
@@ -87,7 +87,7 @@ const (
 
 // Result is the outcome of an operation in one broker group.
 type Result struct {
-	Name   string // of the Leader
+	Name   string // the name of the Leader
 	Status Status
 	Err    error // nil exactly if Status is Done
 }
@@ -263,7 +263,7 @@ func run(ctx context.Context, leader Leader, retry bool, op Operation) Result {
 		},
 	}
 
-	var final error // of an attempt that is not repeated
+	var final error // the error of an attempt that is not repeated
 	retried := client.Insist(ctx, func() error {
 		requestFailed = false
 		err := op(ctx, observed)

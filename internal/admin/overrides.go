@@ -20,8 +20,8 @@ const OverrideSubject = "broker_config:"
 
 // Overrides is what administrators have stored in a broker group, and none of RocketMQ's requests lists.
 type Overrides struct {
-	Settings       map[string]string `json:"settings"`                  // of UPDATE_BROKER_CONFIG
-	Namespaces     []string          `json:"namespaces,omitempty"`      // of the NameServers' key-value entries
+	Settings       map[string]string `json:"settings"`                  // the settings of UPDATE_BROKER_CONFIG
+	Namespaces     []string          `json:"namespaces,omitempty"`      // the namespaces of the NameServers' key-value entries
 	PasswordHashes map[string][]byte `json:"password_hashes,omitempty"` // by user, each an access.Key
 }
 

@@ -25,7 +25,7 @@ type Subscription struct {
 	Topic    string    `json:"topic"`
 	Status   string    `json:"status"`             // active, idle or abandoned
 	Model    string    `json:"model"`              // CLUSTERING or BROADCASTING
-	Filters  []Filter  `json:"filters,omitempty"`  // of the connected consumers, or of the last that were connected
+	Filters  []Filter  `json:"filters,omitempty"`  // the filters of the connected consumers, or of the last that were connected
 	Start    string    `json:"start,omitempty"`    // a topicattr.Start
 	LastUsed time.Time `json:"last_used,omitzero"` // zero while it is active, or if that is unknown
 	Unread   int64     `json:"unread"`             // messages after its offsets, even if those are obsolete

@@ -16,9 +16,9 @@ type Consumer struct {
 	Inconsistent   bool          // its clients have different subscriptions
 	Full           bool          // its clients are gRPC push consumers that all hold as many slow jobs as they may
 	Lag            int64         // without retries
-	LagAge         time.Duration // of the oldest message of Lag
+	LagAge         time.Duration // the age of the oldest message of Lag
 	Retries        int64         // messages that are due for a retry
-	RetryAge       time.Duration // of the oldest of those
+	RetryAge       time.Duration // the age of the oldest of those
 	NewDeadLetters int64         // within Thresholds.DeadLetterWindow
 	// LagHistory returns the lag during Thresholds.GrowthWindow, oldest first and evenly spaced, with NaN where it is
 	// unknown.

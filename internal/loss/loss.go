@@ -54,8 +54,8 @@ type Kind string
 const (
 	Lag          Kind = "lag"          // a consumer group has not consumed them
 	LightQueues  Kind = "light_queues" // they are unread in light queues, and count once for each
-	DeadLetters  Kind = "dead_letters" // of a dead-letter topic that no consumer group reads
-	NoGroup      Kind = "no_group"     // of any other topic that no consumer group reads
+	DeadLetters  Kind = "dead_letters" // the messages of a dead-letter topic that no consumer group reads
+	NoGroup      Kind = "no_group"     // the messages of any other topic that no consumer group reads
 	Broadcast    Kind = "broadcast"    // a connected consumer group keeps its offsets in its clients
 	Transactions Kind = "transactions" // half messages
 	Scheduled    Kind = "scheduled"
@@ -76,7 +76,7 @@ type Item struct {
 	Topic     string        `json:"topic"`
 	Group     string        `json:"consumer_group,omitempty"`
 	Messages  int64         `json:"messages"`
-	Retention time.Duration `json:"retention_ns,omitempty"` // of History; 0 is unlimited
+	Retention time.Duration `json:"retention_ns,omitempty"` // the retention of History; 0 is unlimited
 }
 
 func (i Item) String() string {

@@ -3,9 +3,9 @@ package memory
 // Shares are the parts of a process's memory, each for all its members together. They add up to eleven sixteenths. The
 // rest is for the state, for replication and for the garbage collector. The zero value limits nothing.
 type Shares struct {
-	Requests  *Budget // of remoting clients, until they are answered
+	Requests  *Budget // the requests of remoting clients, until they are answered
 	Forwarded *Budget // the same, from other members
-	Sends     *Budget // of gRPC clients, until they are answered
+	Sends     *Budget // the sends of gRPC clients, until they are answered
 	Replies   *Budget // until clients have read them
 
 	// The sizes of queues and caches in bytes, which the members divide.

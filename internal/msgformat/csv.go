@@ -290,7 +290,7 @@ type lineEndKeeper struct {
 	out     bytes.Buffer
 
 	separator byte
-	cells     int // of the present row
+	cells     int // the cells of the present row
 }
 
 func (k *lineEndKeeper) Read(p []byte) (int, error) {

@@ -35,7 +35,7 @@ const (
 // The limits of a table that a broker group stores. They keep it within one frame.
 const (
 	EntriesMax = 20_000
-	BytesMax   = 8 << 20 // of all namespaces, keys and values
+	BytesMax   = 8 << 20 // the total size of all namespaces, keys and values
 	// ValueBytesMax and recordNameBytesMax follow from the format of the access table.
 	ValueBytesMax      = math.MaxUint16 - len(valueMark)
 	recordNameBytesMax = 1024

@@ -110,7 +110,7 @@ func (r *Restore) selectPoint(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var oldest time.Time // of the points after Options.At
+	var oldest time.Time // the oldest of the points after Options.At
 	for _, h := range histories {
 		l, err := h.List(ctx)
 		if err != nil {

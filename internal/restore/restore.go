@@ -19,7 +19,7 @@ import (
 type Options struct {
 	Store   objectstore.Store
 	Archive tier.Archive
-	Member  raftlog.Options // of the first member, as for raftlog.BackupReader.Restore
+	Member  raftlog.Options // the options of the first member, as for raftlog.BackupReader.Restore
 
 	ReadOnly    bool // the restored broker group only reads the archive
 	KeepOffsets bool // the queues are not renumbered

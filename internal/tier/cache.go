@@ -23,9 +23,9 @@ type cache struct {
 	entries    map[address]*entry
 	used       list.List // entries that are complete and not pinned, the most recently used first
 	ahead      list.List // entries that were read ahead and are complete but not used yet, the newest first
-	aheadBytes int64     // of the entries with readAhead, complete or not; at most half of capacity
+	aheadBytes int64     // the size of the entries with readAhead, complete or not; at most half of capacity
 	fetching   int
-	bytes      int64 // of the complete entries
+	bytes      int64 // the size of the complete entries
 	closed     error
 }
 

@@ -12,7 +12,7 @@ type Archive string
 // Upload identifies the objects that one leader wrote for one interval. No two leaders share an Owner and a Term.
 type Upload struct {
 	Owner    uint32       // rises with every restore or recovery of the broker group
-	Term     uint64       // of the leader, except in a [RepairUpload]
+	Term     uint64       // the term of the leader, except in a [RepairUpload]
 	Boundary offset.Index // the snapshot point with which the interval ends
 }
 

@@ -43,7 +43,7 @@ type page struct {
 	columns int
 	values  []int64 // row by row
 	refs    []ref
-	block   []byte // of a block, which has nothing else: stored messages, one after another
+	block   []byte // the content of a block, which has nothing else: stored messages, one after another
 }
 
 const pageHeaderSize = 10

@@ -44,7 +44,7 @@ type Reader struct {
 	fetches chan struct{} // semaphore
 	awaits  chan struct{} // semaphore
 
-	ctx     context.Context // of all fetches, which outlive the reads that started them
+	ctx     context.Context // the context of all fetches, which outlive the reads that started them
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 }

@@ -53,8 +53,8 @@ const (
 	messageStoreTime
 	messageGroupTime
 	messageBlock  // index into the refs of the leaf
-	messageStart  // of the stored bytes in the block
-	messageLength // of the stored bytes
+	messageStart  // the start of the stored bytes in the block
+	messageLength // the length of the stored bytes
 	messageColumns
 )
 
@@ -166,7 +166,7 @@ func (a address) objectName() string {
 // subtree is a page of a table with the pages below it.
 type subtree struct {
 	address
-	skipped []DataObject // of the interval
+	skipped []DataObject // the skipped objects of the interval
 }
 
 // child is the subtree that the top page of t refers to.

@@ -179,7 +179,7 @@ func (v View) findInterval(k consumequeue.Key, ordinal offset.Queue, low int) (i
 		err          error
 	}
 	var detours []detour
-	var damage error // of an interval that may have the message
+	var damage error // the damage of an interval that may have the message
 
 	for first := low > 0; low < high || len(detours) > 0; first = false {
 		if last := len(detours) - 1; low >= high {
@@ -242,7 +242,7 @@ func (v View) messageTable(in *Interval, class uint8) (subtree, error) {
 type blockReader struct {
 	view  View
 	table subtree
-	ref   *ref // of block, in its leaf
+	ref   *ref // the reference of block, in its leaf
 	block []byte
 }
 

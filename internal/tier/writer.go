@@ -50,7 +50,7 @@ type Writer struct {
 	encoder  *zstd.Encoder
 
 	queues map[consumequeue.Key]*Queue
-	queue  *Queue // of the last message
+	queue  *Queue // the queue of the last message
 	index  packer
 	root   page
 

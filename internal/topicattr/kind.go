@@ -110,7 +110,7 @@ type Description struct {
 	Resizing bool
 	Unplaced bool   // see AttributeUnplaced
 	Deleted  bool   // see AttributeDeleted
-	Version  int64  // of the placement; 0 if the topic was never placed
+	Version  int64  // the version of the placement; 0 if the topic was never placed
 	Layout   string // the fixed layout, or ""
 	Selector Selector
 	Mapping  Mapping

@@ -35,7 +35,7 @@ type LiteGroup struct {
 	Parent             string // the topic whose lite topics the group reads; empty if it is no lite group
 	Exclusive          bool   // a lite topic has one subscriber, the latest
 	Wildcard           bool   // every client receives all lite topics without subscribing
-	Quota              int    // of lite topics for each client; 1 to LiteQuotaMax
+	Quota              int    // the most lite topics for each client; 1 to LiteQuotaMax
 	ResetOnTakeover    bool   // a client that takes a lite topic from another starts at its first message
 	ResetOnUnsubscribe bool   // unsubscribing moves the group's offset to the first message
 }

@@ -24,7 +24,7 @@ const StaticQueuesMax = 16_384
 
 // Mapping is a static topic in one broker group. The zero Mapping is that of a topic that is not static.
 type Mapping struct {
-	Epoch  int64  // of the last change, chosen by the tool that made it
+	Epoch  int64  // the epoch of the last change, chosen by the tool that made it
 	Queues int32  // logical queues, in all broker groups
 	hosted string // a hexadecimal digit for every four queues, whose lowest bit is the first of them
 }

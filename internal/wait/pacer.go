@@ -17,7 +17,7 @@ const (
 // call runtime.Gosched. The zero value is ready for use by one goroutine.
 type Pacer struct {
 	steps int
-	began time.Time // of the slice
+	began time.Time // the start of the slice
 }
 
 // Step is called for each item, and sleeps if the slice is over. The caller must hold no lock that a message needs.

@@ -44,7 +44,7 @@ type stretch struct {
 	buf  *[ReadAhead]byte
 	done chan struct{} // closed when it was read
 	n    int           // bytes of buf that were
-	refs int           // of readers, and one while it is kept; stretches.mu protects it
+	refs int           // the number of readers, and one while it is kept; stretches.mu protects it
 }
 
 // stretchAround returns the stretch that holds the byte at pos, nil if none can be had. The caller releases it. If it

@@ -16,7 +16,7 @@ const otherLogsMax = 400
 // Note is what a leader tells a follower about disk space in each heartbeat.
 type Note struct {
 	Retained    offset.Index    // a committed entry has removed the log before this snapshot point
-	First       offset.Physical // of that snapshot point
+	First       offset.Physical // the position of that snapshot point
 	SetAside    int64           // see Report.Room
 	Dispensable bool            // the group commits without this follower
 	Copies      int64           // the part of SetAside without which the disk counts as full; see Needs

@@ -38,7 +38,7 @@ type Report struct {
 	End    offset.Physical
 
 	Preallocated int64 // can be appended without taking free space
-	Free         int64 // of the disk; negative in a projection that does not fit
+	Free         int64 // the free space of the disk; negative in a projection that does not fit
 	Freeing      int64 // log of any group on the disk that has been removed, but does not show in Free yet
 	Promised     int64 // the part of Free that the other groups on the disk have set aside
 	Reserve      int64

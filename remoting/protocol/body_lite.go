@@ -100,7 +100,7 @@ func (i *BrokerLiteInfo) Decode(b []byte) error { return decode(b, i) }
 type ParentTopicInfo struct {
 	Groups      []string `json:"groups"`
 	LiteTopics  int      `json:"liteTopicCount"`
-	LightQueues int      `json:"lmqNum"` // of the whole broker group
+	LightQueues int      `json:"lmqNum"` // the count of the whole broker group
 	Topic       string   `json:"topic"`
 	Expiration  int      `json:"ttl"` // minutes; -1: never
 }
@@ -164,7 +164,7 @@ type LiteGroupInfo struct {
 	ByLag       []LiteLag      `json:"lagCountTopK"`
 	ByAge       []LiteLag      `json:"lagTimestampTopK"`
 	LiteTopic   string         `json:"liteTopic,omitempty"`
-	Offsets     *OffsetWrapper `json:"liteTopicOffsetWrapper,omitempty"` // of LiteTopic, if this broker group has it
+	Offsets     *OffsetWrapper `json:"liteTopicOffsetWrapper,omitempty"` // the offsets of LiteTopic, if this broker group has it
 	ParentTopic string         `json:"parentTopic"`
 	Lag         int64          `json:"totalLagCount"`
 }

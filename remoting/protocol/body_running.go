@@ -2,7 +2,7 @@ package protocol
 
 // ConsumerRunningInfo is what a client says about itself: the answer to code 307. Source: ConsumerRunningInfo.
 type ConsumerRunningInfo struct {
-	JStack          string                            `json:"jstack,omitempty"` // of a Java client that was asked for it
+	JStack          string                            `json:"jstack,omitempty"` // the stack dump of a Java client that was asked for it
 	MQTable         map[MessageQueue]ProcessQueueInfo `json:"mqTable"`
 	Properties      map[string]string                 `json:"properties"`
 	StatusTable     map[string]ConsumeStatus          `json:"statusTable"` // by topic

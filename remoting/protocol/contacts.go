@@ -16,5 +16,5 @@ const (
 type GroupContacts struct {
 	Running       bool     `json:"running,omitempty"`
 	RequiresLogin bool     `json:"requiresLogin,omitempty"`
-	Contacts      []string `json:"contacts,omitempty"` // of the members that have registered with one of the tickets
+	Contacts      []string `json:"contacts,omitempty"` // the addresses of the members that have registered with one of the tickets
 }

@@ -23,7 +23,7 @@ func (h *ControllerResponseHeader) Decode(f Fields) error          { return deco
 type ElectMasterHeader struct {
 	ClusterName string
 	BrokerName  string
-	BrokerID    int64 // of the member that is to lead
+	BrokerID    int64 // the id of the member that is to lead
 }
 
 func (h *ElectMasterHeader) visit(v *visitor) {

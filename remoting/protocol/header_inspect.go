@@ -4,7 +4,7 @@ package protocol
 type ConsumeQueueHeader struct {
 	Topic         string
 	QueueID       int32
-	Index         int64 // of the first unit
+	Index         int64 // the offset of the first unit
 	Count         int32
 	ConsumerGroup string // whose subscription is shown beside; may be empty
 }

@@ -112,7 +112,7 @@ type LiteClientHeader struct {
 	ParentTopic string
 	Group       string
 	ClientID    string
-	MaxCount    int32 // of the names in the answer; 1000 if absent
+	MaxCount    int32 // the largest number of the names in the answer; 1000 if absent
 }
 
 func (h *LiteClientHeader) visit(v *visitor) {

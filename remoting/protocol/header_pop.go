@@ -127,7 +127,7 @@ type ChangeInvisibleTimeHeader struct {
 	InvisibleTime int64 // ms; 0: visible at once
 	Renew         bool  // the lease goes on under the same popTime, and so does the receipt
 	Suspend       bool  // the delivery does not count as an attempt
-	NextPopTime   int64 // of the new receipt, so that the request can be repeated; 0: the broker chooses
+	NextPopTime   int64 // the pop time of the new receipt, so that the request can be repeated; 0: the broker chooses
 
 	LiteTopic string // for a message from code 200070
 }
@@ -180,7 +180,7 @@ type NotificationHeader struct {
 	Expression     string // all messages if absent
 
 	LiteConsumer bool   // it waits for the lite topics of a client, as code 200070 does
-	ClientID     string // of a lite consumer
+	ClientID     string // the id of a lite consumer
 }
 
 func (h *NotificationHeader) visit(v *visitor) {

@@ -3,7 +3,7 @@ package protocol
 // PushReplyHeader is the header of code 326: a broker hands a client the reply to its request. Source:
 // ReplyMessageRequestHeader.
 type PushReplyHeader struct {
-	ProducerGroup         string // of who replies
+	ProducerGroup         string // the producer group of the client that replies
 	Topic                 string
 	DefaultTopic          string
 	DefaultTopicQueueNums int32

@@ -3,7 +3,7 @@ package protocol
 // BrokerStatsHeader is the header of code 315. Source: ViewBrokerStatsDataRequestHeader.
 type BrokerStatsHeader struct {
 	StatsName string // what is counted
-	StatsKey  string // of which topic, "TOPIC@GROUP" or cluster
+	StatsKey  string // the topic, "TOPIC@GROUP" or cluster to report on
 }
 
 func (h *BrokerStatsHeader) visit(v *visitor) {

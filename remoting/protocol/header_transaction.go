@@ -4,8 +4,8 @@ package protocol
 type EndTransactionHeader struct {
 	Topic         string
 	ProducerGroup string
-	HalfOffset    int64 // of the half message in the half topic
-	Position      int64 // of the half message in the log
+	HalfOffset    int64 // the offset of the half message in the half topic
+	Position      int64 // the position of the half message in the log
 	Outcome       int32 // message.FlagCommit, FlagRollback, or 0 for unknown
 	FromCheck     bool  // it answers code 39
 	MsgID         string

@@ -20,7 +20,7 @@ const OrderedReviveQueue int32 = 999
 // Receipt names one delivery of one message: who has it may acknowledge the message or change its lease. Clients make
 // its text from the answer to code 200050 and keep it in the property POP_CK. Source: ExtraInfoUtil#buildExtraInfo.
 type Receipt struct {
-	StartOffset   int64 // of the queue in the answer; acknowledgements in batches count from it
+	StartOffset   int64 // the first offset of the queue in the answer; acknowledgements in batches count from it
 	PopTime       int64 // ms
 	InvisibleTime int64 // ms
 	ReviveQueue   int32

@@ -49,7 +49,7 @@ type Deps struct {
 
 	ClusterID    func() identity.ClusterID
 	CatalogGroup string
-	Started      time.Time // of this member
+	Started      time.Time // the start time of this member
 }
 
 // Backup is the continuous backup; see continuous.Task.

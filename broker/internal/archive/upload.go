@@ -28,7 +28,7 @@ const (
 type uploader struct {
 	*Archiver
 	term      offset.Term
-	newName   tier.Archive // of the archive that enable is about to create
+	newName   tier.Archive // the name of the archive that enable is about to create
 	abandoned error        // why the upload named by failed cannot be finished in this term
 	failed    uploadName
 	rivalSeen time.Time // when a recovered broker group first found its predecessor running

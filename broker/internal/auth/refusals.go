@@ -40,7 +40,7 @@ type RefusalLog struct {
 
 	mu         sync.Mutex
 	entries    map[refusalKey]*list.Element
-	byLast     list.List // of *Refusal, the most recent first
+	byLast     list.List // the *Refusal values, the most recent first
 	total      int64     // all violations since the start, including those whose entry was dropped
 	began      time.Time // since when violations are recorded
 	dropped    time.Time // the Last of the latest entry that was dropped for lack of room

@@ -19,9 +19,9 @@ type QueueLag struct {
 	Next     offset.Queue // the first message that the consumer group has not consumed
 	End      offset.Queue // the offset that the next stored message will get
 	Messages int64        // from Next to End, without holes and those that pop consumers have acknowledged out of order
-	InFlight int64        // of Messages, those that are popped and not acknowledged
+	InFlight int64        // the part of Messages that is popped and not acknowledged
 	Acked    int64        // messages after Next that are acknowledged
-	Failed   int64        // of InFlight, those that await their next delivery
+	Failed   int64        // the part of InFlight that awaits its next delivery
 	Delayed  int64        // retries that are not in this queue yet, and so not among Messages
 }
 

@@ -51,7 +51,7 @@ type Reading struct {
 	// brings back.
 	Drained bool
 
-	name       string // of the topic
+	name       string // the name of the topic
 	isOwnRetry bool
 	isObsolete bool // by its subscription record alone
 	showsLag   bool // the topic is one of View.Topics, or the retry topic

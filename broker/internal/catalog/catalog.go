@@ -184,7 +184,7 @@ func (c *Catalog) Answer(req *catalogserver.Request) *catalogserver.Response {
 type Status struct {
 	Joining   bool
 	Following bool
-	Revision  uint64        // of the broker group's copy
+	Revision  uint64        // the revision of the broker group's copy
 	Problem   string        // why the leader cannot sync; "" on other members
 	Failing   time.Duration // for how long it has had a problem
 	Cluster   string

@@ -73,15 +73,15 @@ const (
 type Request struct {
 	Op       Op
 	Group    string // the broker group that asks
-	Epoch    string // of its copy; not for OpJoin and OpAdopt
-	Revision uint64 // of its copy
+	Epoch    string // the epoch of its copy; not for OpJoin and OpAdopt
+	Revision uint64 // the revision of its copy
 	// Records of topics have the Created of the sender's copy in an OpChange, or 0 if it lacks them.
 	Records []*state.CatalogRecord
 
 	// Releases before 0.8 send none of these.
 	Cluster        identity.ClusterID // that its copy names
 	Lineage        string
-	CatalogLineage string                 // of the catalog group, as far as its copy knows
+	CatalogLineage string                 // the lineage of the catalog group, as far as its copy knows
 	Branch         string                 // the newest in its copy's History
 	Target         *state.CatalogRecord   // its copy's record with TargetKey, if a sync is incomplete
 	Detached       bool                   // it was restored as a copy of Cluster, and has followed no catalog since

@@ -29,7 +29,7 @@ type Surroundings struct {
 	Cluster       identity.ClusterID // "" if the node has not been in a cluster
 	AccessControl bool               // that cluster asks for credentials
 	NameServers   []string
-	Claim         identity.Claim // of its broker group, whose age a new cluster id gets
+	Claim         identity.Claim // the claim of its broker group, whose age a new cluster id gets
 }
 
 // Holder describes a catalog group without a valid catalog.

@@ -43,7 +43,7 @@ type Server struct {
 	collection collection
 
 	writing chan struct{} // holds a token while a change is planned and proposed
-	branch  string        // of the History, in which this server issues revisions; guarded by writing
+	branch  string        // the branch of the History in which this server issues revisions; guarded by writing
 	offers  offers
 
 	mu      sync.Mutex

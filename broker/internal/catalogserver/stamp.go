@@ -74,7 +74,7 @@ func (s *Server) stamps(records []*state.CatalogRecord) (stamps []*state.Catalog
 	}
 	for kind, grows := range grown {
 		if grows {
-			stamps = append(surplusStamps(s.state.Catalog().Records(kind)), stamps...) // of two with one key, the last counts
+			stamps = append(surplusStamps(s.state.Catalog().Records(kind)), stamps...) // the last record with a key counts
 		}
 	}
 	return stamps

@@ -108,5 +108,5 @@ func withoutOldestEnds(stored func(kind string) []*state.CatalogRecord, records 
 		return records
 	}
 	ends = slices.DeleteFunc(ends, func(rec *state.CatalogRecord) bool { return !isEnd(rec) })
-	return append(surplusStamps(ends), records...) // of two with one key, the last counts
+	return append(surplusStamps(ends), records...) // the last record with a key counts
 }

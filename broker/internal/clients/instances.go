@@ -23,7 +23,7 @@ type declared struct {
 	subscriptions  []*Subscription // sorted by topic, and shared with connections that have the same; nil if unknown
 	versions       []int64         // this connection's SubVersion of each
 	broadcasts     bool
-	fingerprint    int32 // of the last heartbeat, 0 for V1
+	fingerprint    int32 // the fingerprint of the last heartbeat, 0 for V1
 	versionAwaited bool  // a pull waits for a subscription version that no heartbeat has carried yet
 }
 
@@ -152,10 +152,10 @@ func (c Consumers) Variants(group, topic string) []Variant {
 // Puller is what is known of the instance that sent a pull.
 type Puller struct {
 	GroupSubscription           // its own, as far as that is known
-	Version           int64     // of Subscription
+	Version           int64     // the version of Subscription
 	ClientID          string    // "" if its connection has sent no heartbeat
 	Ambiguous         bool      // the instances differ, and it may be any of them
-	Variants          []Variant // of the whole consumer group
+	Variants          []Variant // the variants of the whole consumer group
 
 	Absent  []selector.Selector // further filters that it may have; see ConsiderAbsent
 	unknown bool                // its version is an earlier one, which no connected instance is known to have

@@ -32,7 +32,7 @@ type Compactor struct {
 	GroupTime func() int64 // ms
 	Logger    hclog.Logger
 
-	sizes map[uncompacted]int64 // of their copies; owned by PassCosts
+	sizes map[uncompacted]int64 // the sizes of their copies; owned by PassCosts
 }
 
 // CompactLog copies all that compacted queues need of the log before end, which is the end of a snapshot point.

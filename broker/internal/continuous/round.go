@@ -25,7 +25,7 @@ type writer struct {
 	listed      bool
 	listedAt    time.Time
 	hasManifest bool
-	snapshot    offset.Index    // of the newest manifest
+	snapshot    offset.Index    // the snapshot of the newest manifest
 	uploaded    offset.Index    // the next chunk follows this entry
 	uploadedEnd offset.Physical // the position after that entry; 0 if unknown
 	starts      bool            // uploaded is a snapshot point that no chunk reaches

@@ -34,7 +34,7 @@ type Pending struct {
 	topic     string
 	FindByKey keySearch
 	Messages  state.MessageReader // does not wait for the object store, except in the result of Blocking
-	DueTimes  *DueTimes           // of scheduled messages
+	DueTimes  *DueTimes           // the due times of scheduled messages
 	Logger    hclog.Logger
 }
 
@@ -58,7 +58,7 @@ func NewPending(replicated rpc.Replicated, writer *Writer, metrics *stats.Metric
 
 // Replacement names a pending message to end, and the message to store in its place.
 type Replacement struct {
-	Offset offset.Queue // of the pending message, in its staging topic
+	Offset offset.Queue // the offset of the pending message, in its staging topic
 	Record              // if Topic is nil, nothing is stored
 }
 

@@ -28,7 +28,7 @@ type Record struct {
 	Delay     int64               // in a staging topic: ms until the message is due. If positive, the Writer sets TagsCode from it
 	TagsCode  int64               // the hash of the tags; in a staging topic, the due time in Unix ms
 	KeyHashes []uint32            // for the key index; unused for a batch
-	SendKey   state.SendKey       // of an idempotent send; stored with the first message
+	SendKey   state.SendKey       // the key of an idempotent send; stored with the first message
 
 	Dispatches []*light.Dispatch // for each message its light queues, or nil; nil if no message has any
 }

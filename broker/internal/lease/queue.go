@@ -16,7 +16,7 @@ import (
 // Queue is a queue of a topic, or a light queue, as one consumer group pops it.
 type Queue struct {
 	state.GroupQueue        // Topic is the name of a light queue
-	topicID          uint32 // of the parent of a light queue
+	topicID          uint32 // the id of the parent of a light queue
 	isLight          bool
 }
 

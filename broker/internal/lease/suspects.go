@@ -37,7 +37,7 @@ type messageKey struct {
 
 type deathCount struct {
 	count int
-	token int64 // of the delivery that was counted last, whose report may be repeated
+	token int64 // the token of the delivery that was counted last, whose report may be repeated
 }
 
 func (d *deaths) of(q Queue, at offset.Queue) deathCount {

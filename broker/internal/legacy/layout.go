@@ -18,9 +18,9 @@ func notReady(format string, args ...any) error {
 // OnDemand is the layout of a cluster in which the first command that changes something stores it. Until then the
 // cluster file describes it.
 type OnDemand struct {
-	Epoch      string         // of the catalog; "" if there is no valid one
+	Epoch      string         // the epoch of the catalog; "" if there is no valid one
 	Stored     *layout.Layout // or nil
-	Own        *layout.Report // of the catalog's leader
+	Own        *layout.Report // the report of the catalog's leader
 	Observed   *layout.Observed
 	HadCatalog bool
 

@@ -38,7 +38,7 @@ type part struct {
 	liteTopic string
 	take      light.Take
 	messages  []state.LightMessage
-	leases    []light.Lease    // of messages, once they are granted
+	leases    []light.Lease    // the leases of messages, once they are granted
 	behind    []light.Delivery // expired leases after messages
 	result    int              // the index of take among the proposal's commands
 }

@@ -23,9 +23,9 @@ type group struct {
 	name   string
 	config *state.Group // for which it was built
 	parent uint32       // topic id
-	prefix string       // of the light queues of the parent's lite topics
+	prefix string       // the name prefix of the light queues of the parent's lite topics
 
-	shared       *inbox // of a wildcard group; nil otherwise
+	shared       *inbox // the inbox of a wildcard group; nil otherwise
 	loading      bool   // see index.load
 	awaitingLoad []*rpc.Request
 	dropped      bool

@@ -36,7 +36,7 @@ type poll struct {
 
 	// Guarded by index.mu.
 	reserved  []string // lite topics
-	claimed   int      // of reserved, those that claim has returned
+	claimed   int      // how many of reserved claim has returned
 	promised  int      // its part of holder.promised
 	successor *poll    // repeats this one, whose client therefore no longer waits; it is served when this one has left
 	parkedIn  *list.List

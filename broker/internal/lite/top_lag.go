@@ -15,8 +15,8 @@ import (
 type lagging struct {
 	queue   string
 	lag     int64
-	offset  offset.Queue // of the first of them
-	ordinal offset.Queue // of that message in its queue of the parent topic
+	offset  offset.Queue // the offset of the first of them
+	ordinal offset.Queue // the ordinal of that message in its queue of the parent topic
 }
 
 // topK keeps the first k of the values that it is given, in an order.

@@ -10,7 +10,7 @@ import (
 // newcomer is a process that reports under a node's name, with another directory or address than the layout has.
 type newcomer struct {
 	started int64     // layout.Report.Started
-	since   time.Time // of its first report
+	since   time.Time // the time of its first report
 }
 
 // answerIfAdmitted is answer for a process that may speak for its node (invariant 4).

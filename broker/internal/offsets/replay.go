@@ -23,7 +23,7 @@ const questionsMax = 3
 // replay is a lite pull consumer's first pass over a queue after a reset.
 type replay struct {
 	clientID   string
-	from       netip.AddrPort // of its last pull
+	from       netip.AddrPort // the source address of its last pull
 	confirmed  bool           // a commit is known to be newer than the reset, so all later commits are too
 	unanswered int
 }

@@ -14,7 +14,7 @@ const reportsMax = 1000
 
 // journal has the progress of one intent. It is not replicated: a new leader reports the present phase again.
 type journal struct {
-	id string // of the operation
+	id string // the id of the operation
 
 	mu      sync.Mutex
 	reports []placement.Report

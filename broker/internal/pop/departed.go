@@ -31,7 +31,7 @@ type departedFilter struct {
 	selector selector.Selector
 	clients  []string
 	topicID  uint32
-	ends     []offset.Queue // of the topic's queues when the filter ended
+	ends     []offset.Queue // the ends of the topic's queues when the filter ended
 }
 
 // add records that a filter ends now. ids name its last instances, if they are known.

@@ -46,7 +46,7 @@ type filterKeeper struct {
 	uses      map[topicFilter]filterUse
 	ended     map[topicFilter]time.Time // when their grace period ended here
 	elsewhere map[state.GroupQueue][]instances.Filter
-	readAt    state.CatalogPosition // of the copy from which elsewhere was read
+	readAt    state.CatalogPosition // the position of the copy from which elsewhere was read
 }
 
 // topicFilter is a filter of one consumer group for one topic. Its queue is state.WholeTopic.

@@ -18,7 +18,7 @@ import (
 type laneIndex struct {
 	next           offset.Queue              // the first offset that has not been scanned
 	consumerOffset offset.Queue              // as of the last call of lanesOf
-	generation     uint32                    // of the consumer offset
+	generation     uint32                    // the generation of the consumer offset
 	returned       uint64                    // the value of State.Returned when the index was built
 	byLane         map[uint32][]offset.Queue // queue offsets in each lane, sorted
 	size           int                       // number of messages in byLane

@@ -53,12 +53,12 @@ type waitQueue struct {
 	nextQueue atomic.Uint32 // round-robin counter that selects the queue at which the next scan starts
 
 	initializing atomic.Bool // a proposal of initial offsets is in flight
-	fetches      int         // of archived messages; guarded by longPolls.mu
+	fetches      int         // the running fetches of archived messages; guarded by longPolls.mu
 
 	mu         sync.Mutex
 	waiting    map[waitKey][]*request
 	queues     []*queue  // those of the topic, then those of the group's retry topic
-	topicIDs   [2]uint32 // of the topic and the retry topic
+	topicIDs   [2]uint32 // the ids of the topic and the retry topic
 	woken      bool      // serveWaiters has to run (again)
 	serving    bool
 	leaseTimer *time.Timer // wakes the wait queue when the next lease expires

@@ -26,7 +26,7 @@ type routeIndex struct {
 	filters      []instances.Filter
 	selectors    []selector.Selector
 	skipsNothing bool
-	generation   uint32       // of the consumer offset
+	generation   uint32       // the generation of the consumer offset
 	floor        offset.Queue // the consumer offset at the last scan
 	returned     uint64       // the value of State.Returned when the index was built
 

@@ -68,8 +68,8 @@ type batch struct {
 	units              []consumequeue.Unit
 	backlog            int64 // number of messages beyond the point where the scan of each queue stopped
 
-	generation uint32      // of the consumer offset in the queue being scanned
-	routes     *routeIndex // of that queue; nil unless the request has a routing
+	generation uint32      // the generation of the consumer offset in the queue being scanned
+	routes     *routeIndex // the index of that queue; nil unless the request has a routing
 
 	retryLevels map[*queue]int32 // in a scan in priority order: the levels of the retry queues that have messages
 }
@@ -91,7 +91,7 @@ type candidate struct {
 	offset          offset.Queue
 	lane            uint32
 	priorDeliveries int32
-	fence           int64 // of the previous delivery
+	fence           int64 // the fence of the previous delivery
 }
 
 func (b *batch) hasRoom() bool { return !b.bodyFull && b.remaining > 0 }

@@ -11,7 +11,7 @@ import (
 // sendCounts is what a send adds to RocketMQ's metrics once it is stored.
 type sendCounts struct {
 	sent         *stats.Histogram
-	also         *stats.Histogram // of scheduled messages or dead letters, or nil
+	also         *stats.Histogram // the histogram of scheduled messages or dead letters, or nil
 	bytes, delay int64            // the delay is in seconds
 }
 

@@ -43,7 +43,7 @@ type turns struct {
 
 	mu        sync.Mutex
 	consumers map[turnConsumer]*consumerTurns
-	queues    int // of all consumers
+	queues    int // the number of queues of all consumers
 	swept     time.Time
 }
 

@@ -20,7 +20,7 @@ import (
 type Options struct {
 	Records    func() *state.Access // returns the replicated texts
 	LeaderTerm func() offset.Term   // see replica.Member.LeaderTerm
-	Limits     remoting.Limits      // of the client port; they bound the memory of waiting sends
+	Limits     remoting.Limits      // the limits of the client port; they bound the memory of waiting sends
 	ReadsMax   int                  // how many pulls and pops may wait
 }
 
@@ -66,10 +66,10 @@ type meter struct {
 	meterKey
 	messages, bytes bucket
 
-	credit [rpc.ForProgress + 1]int // of a state meter, by purpose: bytes that consumed messages have paid for
+	credit [rpc.ForProgress + 1]int // the credit of a state meter, by purpose: bytes that consumed messages have paid for
 	pauses bucket                   // see pausesPerSecond
 
-	waitingBytes int64          // of the sends that wait because of this meter
+	waitingBytes int64          // the size of the sends that wait because of this meter
 	readers      []*waitingRead // in arrival order
 	serving      bool           // a goroutine serves readers
 	changed      wait.Bell      // tells that goroutine to look again

@@ -29,7 +29,7 @@ type Claims struct {
 	Cluster       func() identity.ClusterID
 	RequiresLogin func() bool
 	Fenced        func() bool
-	Secrets       keyring.Ring // of the Raft group
+	Secrets       keyring.Ring // the secrets of the Raft group
 
 	name        string
 	clusterName string

@@ -46,7 +46,7 @@ const fanOutsMax = 1024
 // FanOut is the set of copies of one request that a tool sent to the broker names of this broker group.
 type FanOut struct {
 	ID       int64 // random and positive
-	Hash     int64 // of the request and its sender, and equal on all members; 0 if the request has no copies
+	Hash     int64 // the hash of the request and its sender, equal on all members; 0 if the request has no copies
 	began    time.Time
 	single   bool // the request has no copies
 	arrivals []arrival

@@ -34,7 +34,7 @@ type nameServer struct {
 	withdrawn   bool      // this withdrawn member has unregistered there
 	lastContact time.Time // when a request from this member may last have reached it
 
-	claim  identity.Claim // of the last registration
+	claim  identity.Claim // the claim of the last registration
 	roster roster         // the same
 
 	groupCount int // its last protocol.RegisterGroupCountField
@@ -42,13 +42,13 @@ type nameServer struct {
 	kvGroup   string // the namesrvkv.GroupField of the last registration
 	servesKV  bool   // it wants the key-value configuration from this broker group
 	hasKV     bool   // it was sent the key-value configuration in this term
-	kvVersion uint64 // of the access table at that time
+	kvVersion uint64 // the version of the access table at that time
 }
 
 // roster is the list of the cluster's broker groups, separated by commas.
 type roster struct {
 	serving, creating, planned string
-	size                       int // of the three together
+	size                       int // the size of the three together
 }
 
 func (g *Registrar) roster() (r roster) {

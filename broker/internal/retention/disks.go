@@ -17,7 +17,7 @@ type disk struct {
 	reserve   int64
 	promised  int64   // what the other broker groups have set aside
 	longCopy  int64   // the largest claim of another broker group, see takeTurn
-	otherLogs []int64 // of the other broker groups on the disk, largest first
+	otherLogs []int64 // the log sizes of the other broker groups on the disk, largest first
 }
 
 // disksOf returns the disks of all voters that report one. The first is the fullest that a commit needs.

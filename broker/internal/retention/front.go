@@ -21,7 +21,7 @@ const recountPauseFactor = 10
 // frontCount is the last count of the pending and compacted messages in the front.
 type frontCount struct {
 	bytes  int64
-	end    offset.Physical // of the log that was counted
+	end    offset.Physical // the end of the log that was counted
 	logEnd offset.Physical
 	at     time.Time
 	took   time.Duration

@@ -36,8 +36,8 @@ const (
 // Limits say how much of the log is kept. Zero fields do not limit.
 type Limits struct {
 	age     time.Duration
-	bytes   int64           // of the newest messages are kept, and less than an interval more
-	free    int64           // of the disk, bytes
+	bytes   int64           // this many bytes of the newest messages are kept, and less than an interval more
+	free    int64           // the disk space to keep free, in bytes
 	between int64           // bytes from one boundary to the next
 	at      []time.Duration // times of day when what is too old goes, each for an hour; none: at once
 
@@ -56,7 +56,7 @@ func limitsOf(s *settings.Settings) Limits {
 // not keep messages for their whole retention. While a tier is configured but not on, the log stands in for it, because
 // topics are already granted any retention.
 func logLimits(s *settings.Settings, st *state.State) func() Limits {
-	var longest time.Duration // of the topics' own retentions
+	var longest time.Duration // the longest of the topics' own retentions
 	var version state.DataVersion
 	return func() Limits {
 		l, c := limitsOf(s), s.Config()
@@ -83,7 +83,7 @@ const unknownTime = -1
 
 // LogView is the state of the log and the disk on which one round of retention decisions is based.
 type LogView struct {
-	now           time.Time        // of day
+	now           time.Time        // the time of day
 	Boundaries    []state.Boundary // retained, oldest first; the first may be the start of the log already
 	oldest        time.Duration    // age of the boundary that ends the oldest interval
 	newest        time.Duration    // age of the newest boundary
@@ -91,8 +91,8 @@ type LogView struct {
 	segmentEnd    offset.Physical  // the oldest segment on the fullest disk that a commit needs ends here or earlier
 	since         int64            // bytes after the newest boundary
 	needed        offset.Index     // the lowest index that a healthy voter still needs
-	waiting       offset.Physical  // of the oldest message that a Hold needs; 0 if there is none
-	snapshotBytes int64            // of the largest retained snapshot; 0 where it cannot lengthen an interval
+	waiting       offset.Physical  // the position of the oldest message that a Hold needs; 0 if there is none
+	snapshotBytes int64            // the size of the largest retained snapshot; 0 where it cannot lengthen an interval
 	disks         []disk           // none if the free space is unknown
 	diskShort     bool             // the oldest interval is to be removed for lack of disk space, see Cleaner.judgeDisks
 	sendsRefused  bool             // for lack of disk space

@@ -18,7 +18,7 @@ type lossReporter struct {
 	backlog  *backlog.View
 	events   *events.Recorder
 	reported map[stats.GroupTopic]int64 // not reported again until the consumer group has caught up
-	awaited  offset.Index               // of the last removal, or 0 once a report has covered it
+	awaited  offset.Index               // the index of the last removal, or 0 once a report has covered it
 }
 
 // report records one event for all consumer groups that have started to lose messages. Without a new removal, it

@@ -50,7 +50,7 @@ type Forecaster struct {
 
 type search struct {
 	neededFrom offset.Physical
-	holder     Holder           // of the message there, if that holds a finished interval
+	holder     Holder           // the holder of the message there, if that holds a finished interval
 	carried    bool             // the oldest unread messages will be carried forward
 	backlogs   []backlog.Holder // those that reach into a finished interval
 	tooMany    bool             // only their number keeps them from being carried forward

@@ -87,7 +87,7 @@ func (r *Request) TakeOffsetShare(s *state.State, queue, group string) error {
 	if _, _, started := s.Light().Consumer(queue, group); started {
 		return nil
 	}
-	const overhead = 8 // of the record, beside the name
+	const overhead = 8 // the size of the record, beside the name
 	bytes := func(u light.Usage) int64 { return u.ConsumerBytes }
 	l := LightLimit(s, "bytes for offsets in light queues", light.ConsumerBytesMax, access.Sub|access.Update, bytes)
 	_, err := r.TakeShare(l, int64(len(group)+overhead))

@@ -32,7 +32,7 @@ type Sources struct {
 	Lags        func() map[GroupTopic]Lag
 	IsLeader    func() bool
 	LastBackup  func() time.Time
-	LastFile    func() time.Time        // of the last backup that was not continuous
+	LastFile    func() time.Time        // the time of the last backup that was not continuous
 	Denied      func() map[string]int64 // refused requests by reason
 	Now         func() time.Time
 	Catalog     func() (revision uint64, failing time.Duration)

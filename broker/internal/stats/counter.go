@@ -63,7 +63,7 @@ type samples []sampleRun
 // sampleRun stands for evenly spaced samples of the same count.
 type sampleRun struct {
 	count  count
-	at     int64 // of the first, in Unix milliseconds
+	at     int64 // the time of the first, in Unix milliseconds
 	millis int32 // from the first to the last
 	length int32
 }

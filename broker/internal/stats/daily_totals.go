@@ -9,7 +9,7 @@ import (
 // yesterday's traffic from them (BrokerStats).
 type dailyTotals struct {
 	mu               sync.Mutex
-	day              int // of the year; 0 before the first update
+	day              int // the day of the year; 0 before the first update
 	today, yesterday totals
 }
 

@@ -10,7 +10,7 @@ import (
 // Lag describes the messages of a topic that a consumer group has not consumed yet.
 type Lag struct {
 	Messages     int64
-	InFlight     int64             // of Messages, those that are popped and not acknowledged
+	InFlight     int64             // the part of Messages that is popped and not acknowledged
 	Acked        int64             // messages that are acknowledged although earlier ones are not
 	Split        offset.Backlog    // Messages, and the retries in back-off
 	Clients      int               // connected clients of the consumer group

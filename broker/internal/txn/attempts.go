@@ -47,7 +47,7 @@ type checkAttempt struct {
 // sentCheck is a check that was sent to one or more producers.
 type sentCheck struct {
 	number        int
-	topic         string // of the message
+	topic         string // the topic of the message
 	producers     int
 	reached       bool // at least one of them
 	reachedSender bool // the connection that sent the message

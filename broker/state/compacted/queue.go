@@ -18,7 +18,7 @@ type Survivor struct {
 	Ordinal  offset.Queue
 	Position offset.Physical
 	TagsCode int64
-	Size     uint32 // of the command that holds the copy
+	Size     uint32 // the size of the command that holds the copy
 	KeyHash  uint32
 }
 

@@ -18,8 +18,8 @@ type Table struct {
 
 	mu     sync.RWMutex
 	queues map[consumequeue.Key]*queue
-	counts map[uint32]int64 // of survivors, by topic id
-	bytes  int64            // of all survivors
+	counts map[uint32]int64 // the number of survivors, by topic id
+	bytes  int64            // the size of all survivors
 
 	changedQueues map[consumequeue.Key]bool // since the last Gather
 	changedPages  map[pageName]bool

@@ -66,7 +66,7 @@ type Reset struct {
 
 // Source is what the leader knew when it proposed a reset.
 type Source struct {
-	End     offset.Queue // of the queue; no offset from before the reset is higher
+	End     offset.Queue // the end of the queue; no offset from before the reset is higher
 	Request int64        // a hash that is equal in the copies of a request without an id, or else 0
 	Term    int64
 }
@@ -88,7 +88,7 @@ type Filter struct{ Type, Expression string }
 // Env is what a change needs from the rest of the state.
 type Env struct {
 	WallTime, GroupTime int64                           // ms
-	Generation          uint32                          // of the consumer offset
+	Generation          uint32                          // the generation of the consumer offset
 	Translate           func(offset.Queue) offset.Queue // renumbers an offset from before a restore
 }
 
@@ -152,7 +152,7 @@ func (f *FollowBroadcastReset) Apply(r *Row, _ Env) bool {
 
 // CountSkips counts skipped messages, except those between the first and the last that are counted already.
 type CountSkips struct {
-	Generation uint32         // of the consumer offset when the messages were read
+	Generation uint32         // the generation of the consumer offset when the messages were read
 	Retained   offset.Queue   // the first offset of the queue; a count that ends below it starts over
 	Offsets    []offset.Queue // ascending
 	By, For    []string

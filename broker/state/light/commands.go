@@ -284,7 +284,7 @@ func HasGroup(kind uint8, payload []byte, group string) bool {
 		return slices.ContainsFunc(all, func(c Commit) bool { return c.Group == group })
 	case KindTake, KindSettle, KindRenew:
 		r := reader{src: payload}
-		r.name() // of the queue
+		r.name() // the name of the queue
 		return string(r.name()) == group
 	}
 	return false

@@ -12,12 +12,12 @@ const blockSlots = 32
 type slots struct {
 	blocks  []block
 	changed []uint32 // numbers of the blocks that changed since the last flush
-	bytes   int64    // of all values
+	bytes   int64    // the size of all values
 }
 
 type block struct {
 	data    []byte
-	ends    [blockSlots]uint16 // of each value in data
+	ends    [blockSlots]uint16 // the end of each value in data
 	changed bool
 }
 

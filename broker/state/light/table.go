@@ -64,7 +64,7 @@ type Table struct {
 
 	mu        sync.RWMutex // not needed for reading on the goroutine that applies
 	floor     offset.Queue // where a new queue begins
-	base      offset.Queue // of the last renumbering. The floor has a record only while it is higher, so a table that was never used has none
+	base      offset.Queue // the base of the last renumbering. The floor has a record only while it is higher, so a table that was never used has none
 	names     names
 	headers   slots
 	runs      pages
@@ -79,7 +79,7 @@ type Table struct {
 
 	// Owned by the goroutine that applies.
 	floorChanged bool
-	admitted     []target  // of the last Admit
+	admitted     []target  // the targets of the last Admit
 	admission    admission // likewise
 	scratch      []byte
 }

@@ -114,7 +114,7 @@ func (v View) Walk(name string, from, end offset.Queue) iter.Seq2[offset.Queue, 
 // Filter selects light queues. The zero value selects all.
 type Filter struct {
 	Parent uint32 // topic id; 0 is any
-	Prefix string // of the name. A scan costs as much as there are names with the prefix, whatever their parent
+	Prefix string // the beginning of the name. A scan costs as much as there are names with the prefix, whatever their parent
 	After  string // only names above this one, for paging
 }
 

@@ -15,7 +15,7 @@ type Client struct{ Group, ID string }
 // Table holds the subscriptions of all clients.
 type Table struct {
 	groups  map[string]*group
-	count   int // of subscribed and evicted lite topics
+	count   int // the number of subscribed and evicted lite topics
 	limit   int
 	changed map[Client]struct{} // since the last call of ChangedRecords
 }

@@ -25,7 +25,7 @@ type target struct {
 	out     io.Writer
 	file    *os.File // nil for standard output
 	written int64
-	err     error // of writing, to tell it from one of reading
+	err     error // the error of a write, to tell it from that of a read
 }
 
 // newTarget opens a target. It refuses to overwrite an existing file.

@@ -79,7 +79,7 @@ type stream struct {
 	healthy context.Context // ends with the first error as its cause
 	fail    context.CancelCauseFunc
 
-	syncing sync.Mutex // of two concurrent fsyncs, only one would get the error
+	syncing sync.Mutex // only one of two concurrent fsyncs would get the error
 	syncErr error
 }
 

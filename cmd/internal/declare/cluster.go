@@ -51,7 +51,7 @@ func sortedKeys[T any](m map[string]T) []string { return slices.Sorted(maps.Keys
 // cluster is what the broker groups have, without system topics and system consumer groups.
 type cluster struct {
 	placement.Cluster
-	timeout time.Duration // of each step
+	timeout time.Duration // the time limit of each step
 	brokers []client.ClusterBroker
 	addrs   map[string]string // by broker group, its leader at the start; the client follows a fail-over
 
@@ -68,8 +68,8 @@ type cluster struct {
 
 	// These are read only where they are needed.
 	overrides  table[string]
-	namespaces []string      // of kv
-	hashes     table[[]byte] // of passwords
+	namespaces []string      // the namespaces of kv
+	hashes     table[[]byte] // the hashes of passwords
 	unlisted   []string      // the broker groups whose release cannot list these three
 	kv         table[string] // by namespace and then by key
 }

@@ -26,7 +26,7 @@ import (
 type exportCommand struct {
 	flags
 	format    string
-	entries   []string // of --scope; nil for a file without a scope
+	entries   []string // the values of --scope; nil for a file without a scope
 	passwords bool
 }
 

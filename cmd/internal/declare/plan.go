@@ -92,7 +92,7 @@ func (c *change) compare(before, after any) bool {
 type phase int
 
 const (
-	putRetention phase = iota // of a broker group, which bounds those of its topics
+	putRetention phase = iota // the retention of a broker group, which bounds those of its topics
 	putTopicLists
 	putTopics
 	putGroups

@@ -23,7 +23,7 @@ type progress struct {
 	mu    sync.Mutex
 	done  int
 	drawn time.Time
-	width int // of the line on the terminal
+	width int // the width of the line on the terminal
 }
 
 func newProgress(cmd *cobra.Command, label string, total int) *progress {

@@ -60,7 +60,7 @@ func (d *Cluster) Start(id string) error {
 	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = d.Dir, append(withoutSettings(d.Environ), d.tokenEnviron()...), log, log
 	osproc.Detach(cmd)
 
-	os.Remove(d.pidFile(id)) // of an earlier run
+	os.Remove(d.pidFile(id)) // an earlier run may have left it
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("start %s: %w", id, err)
 	}

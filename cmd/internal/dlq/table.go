@@ -19,7 +19,7 @@ type letterTable struct {
 	out      io.Writer
 	buffered io.Writer // writes to out, and is flushed by the caller
 	fitted   bool
-	format   string     // of a row with fixed widths
+	format   string     // the format of a row with fixed widths
 	rows     [][]string // not printed yet, beginning with the heading
 }
 

@@ -10,7 +10,7 @@ type machine struct {
 	config  *config.Config
 	node    string
 	runs    bool // a process answers as the node
-	pid     int  // of that process; 0: it cannot be seen from here
+	pid     int  // the id of that process; 0: it cannot be seen from here
 	apart   bool // it runs in a container with a network of its own
 	denied  bool // its admin port wants other credentials, so its process is not known
 	silent  bool // a process of ours has its ports and does not answer

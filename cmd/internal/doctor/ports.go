@@ -110,7 +110,7 @@ func holders(address string) (all []holder) {
 	sockets := listening(port)
 	processes, _ := procfs.AllProcs() // none where there is no /proc
 	for _, p := range processes {
-		files, _ := p.FileDescriptorTargets() // of another user: none
+		files, _ := p.FileDescriptorTargets() // another user's process shows none
 		if slices.ContainsFunc(files, func(f string) bool { return sockets[f] }) {
 			name, _ := p.Comm()
 			all = append(all, holder{p.PID, name})

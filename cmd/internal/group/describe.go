@@ -54,7 +54,7 @@ type subscription struct {
 	Type    string  `json:"type,omitempty"`   // TAG or SQL92
 	Queues  int     `json:"queues"`
 	Lag     int64   `json:"lag"`
-	Taken   int64   `json:"taken,omitempty"` // of these, by consumers that take messages one by one
+	Taken   int64   `json:"taken,omitempty"` // how many of these are held by consumers that take messages one by one
 	Seconds float64 `json:"lag_seconds"`
 
 	Backlog offset.Backlog      `json:"backlog"`

@@ -38,7 +38,7 @@ type queueLag struct {
 	// Abandoned says that the consumer group no longer reads the topic from these offsets. Alerts ignore such a Lag.
 	Abandoned bool `json:"abandoned,omitempty"`
 
-	next offset.Queue // of the oldest unconsumed message
+	next offset.Queue // the offset of the oldest unconsumed message
 }
 
 func (q *queueLag) queue() client.Queue {

@@ -28,14 +28,14 @@ type Check struct {
 	Needs   []Need   `json:"needs"`
 	Unseen  []string `json:"unseen"` // what no request shows, so that the operator has to know it
 
-	summary string // of Needs, if there is a better one than the first
+	summary string // the summary of Needs, if there is a better one than the first
 }
 
 // Need is one reason to keep a cluster running.
 type Need struct {
 	// Kind is client, not_copied, arrived, unread, dead_letters, unknown, or a kind of [Waiting].
 	Kind    string `json:"kind"`
-	Count   int64  `json:"count,omitempty"` // of messages
+	Count   int64  `json:"count,omitempty"` // the number of messages
 	Text    string `json:"text"`
 	Ignored bool   `json:"ignored,omitempty"` // because of an option
 }

@@ -54,7 +54,7 @@ type copierState struct {
 
 // span is a stretch of the new queue that holds nothing but the copies of consecutive messages.
 type span struct {
-	at, origin offset.Queue // of the first copy, and of its original
+	at, origin offset.Queue // the offsets of the first copy, and of its original
 	count      offset.Queue
 }
 

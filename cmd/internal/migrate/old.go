@@ -20,8 +20,8 @@ type broker struct {
 	topics         map[string]protocol.TopicConfig
 	groups         map[string]protocol.SubscriptionGroupConfig
 	progressGroups map[string]bool                  // the mirror's own consumer groups
-	offsets        map[subscription]map[int32]int64 // of the old cluster only
-	broadcasts     []subscription                   // of broadcasting consumers, running or not; RocketMQ 5 records them among the offsets
+	offsets        map[subscription]map[int32]int64 // the consumer offsets of the old cluster only
+	broadcasts     []subscription                   // the subscriptions of broadcasting consumers, running or not; RocketMQ 5 records them among the offsets
 }
 
 // subscription is a group with one of its topics.

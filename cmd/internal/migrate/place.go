@@ -11,10 +11,10 @@ import (
 // place is the progress of a queue's copy. It is not stored as a whole: locate derives it from the two clusters.
 type place struct {
 	first, end offset.Queue // the old queue's bounds, as far as they are known
-	floor      offset.Queue // of the old queue: the messages from here to next have been copied, in their order
-	next       offset.Queue // of the old queue: the next message to copy
-	rewound    offset.Queue // of the old queue: where the copy last started again, or none
-	copies     offset.Queue // of the new queue: behind the last copy
+	floor      offset.Queue // an offset in the old queue: the messages from here to next have been copied, in their order
+	next       offset.Queue // an offset in the old queue: the next message to copy
+	rewound    offset.Queue // an offset in the old queue: where the copy last started again, or none
+	copies     offset.Queue // an offset in the new queue: behind the last copy
 }
 
 // noteGroup is the consumer group whose offset in the new queue says where the last copy is.

@@ -25,7 +25,7 @@ type Report struct {
 	Error   string        `json:"error,omitempty"`   // why groups, or what is new, are not carried over
 	Removed int64         `json:"removed,omitempty"` // messages that the old cluster's retention removed before they were copied
 
-	Differences []Difference `json:"differences,omitempty"` // of Mirror.Compare
+	Differences []Difference `json:"differences,omitempty"` // the result of Mirror.Compare
 	Finished    bool         `json:"finished,omitempty"`    // the progress is deleted, and nothing else is reported
 
 	queues      []measured

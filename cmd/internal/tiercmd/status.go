@@ -45,7 +45,7 @@ type groupStatus struct {
 	Members map[string]string `json:"members"`         // the state of each member that has answered
 	Topics  map[string]int64  `json:"topics,omitzero"` // uncompressed bytes
 
-	Problems map[string]string `json:"member_problems,omitempty"` // of each member that has one
+	Problems map[string]string `json:"member_problems,omitempty"` // the problem of each member that has one
 }
 
 func newStatus(env command.Environment) *cobra.Command {

@@ -140,7 +140,7 @@ type creation struct {
 
 // brokerCreation is the topic in one broker group.
 type brokerCreation struct {
-	Address string         `json:"address"` // of the leader
+	Address string         `json:"address"` // the address of the leader
 	Created bool           `json:"created"`
 	Before  *topicSettings `json:"before,omitempty"`
 	After   topicSettings  `json:"after"`

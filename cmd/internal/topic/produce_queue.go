@@ -32,7 +32,7 @@ const (
 type chooser struct {
 	client  *client.Client
 	topic   string
-	broker  string // of --broker
+	broker  string // the value of --broker
 	timeout time.Duration
 
 	route   *client.Route // by which the choices were made; nil if the topic had none

@@ -17,9 +17,9 @@ type node struct {
 	host    string // where the other members dial it
 	admin   string // "" if nobody here knows its admin port
 	groups  []string
-	leads   []string  // of the groups
+	leads   []string  // the broker groups that it leads
 	version string    // "" if it does not answer
-	started time.Time // of its process
+	started time.Time // the start time of its process
 	drained bool
 }
 

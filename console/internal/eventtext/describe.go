@@ -76,7 +76,7 @@ func Describe(e *state.Event) string {
 		}
 		return f["to"] + " downloaded a backup from " + e.Node
 	}
-	return strings.TrimSpace(e.Node + " " + e.Kind + " " + formatFields(f)) // of a newer release
+	return strings.TrimSpace(e.Node + " " + e.Kind + " " + formatFields(f)) // the kind is from a newer release
 }
 
 func describeConsumption(kind string, f map[string]string) string {

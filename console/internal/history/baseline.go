@@ -13,7 +13,7 @@ import (
 type baseline struct {
 	topics    []broker.TopicSample
 	consumers []string
-	progress  []counters // of all consumer groups, one after the other
+	progress  []counters // the counters of all consumer groups, one after the other
 }
 
 // counters is what the next sample needs of a broker.TopicProgress.
@@ -90,9 +90,9 @@ func (b *baseline) advanceTo(s broker.Sample) {
 // traffic has the rates and the lag of one sample.
 type traffic struct {
 	total    row
-	rows     map[key]row    // of the topics and consumer groups that are not idle
-	topicIDs map[key]uint64 // of the topics among them
-	idle     row            // of all others
+	rows     map[key]row    // the rows of the topics and consumer groups that are not idle
+	topicIDs map[key]uint64 // the ids of the topics among them
+	idle     row            // the row of all others
 }
 
 // trafficUntil returns the traffic up to a sample that b fits, and that was taken so many seconds later.

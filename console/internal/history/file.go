@@ -22,7 +22,7 @@ const fileMagic = "raftmq history 3\n"
 // Earlier files have all points of a series, by column. Each range is a ring buffer, indexed by slot.
 const (
 	fileMagicWithRings  = "raftmq history 2\n" // up to release 0.8
-	fileMagicWithoutIDs = "raftmq history 1\n" // of release 0.4, whose series also lack topicID
+	fileMagicWithoutIDs = "raftmq history 1\n" // the first line of release 0.4, whose series also lack topicID
 )
 
 const (

@@ -26,7 +26,7 @@ func (r *Recorder) Nodes() map[string]broker.Usage { return r.nodes.Load().usage
 // members are dropped.
 func (r *Recorder) RecordNodes(now time.Time, usage map[string]broker.Usage, members []string) {
 	rows := map[key]row{}
-	var sends []broker.LatencyBucket // of all nodes since their previous reports
+	var sends []broker.LatencyBucket // the sends of all nodes since their previous reports
 	fullest := unknownRow
 	for node, u := range usage {
 		storage := row{unknown, unknown, float32(u.LogBytes), float32(u.Connections)}

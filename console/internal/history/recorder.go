@@ -34,7 +34,7 @@ type Snapshot struct {
 	Consumers []broker.ConsumerSample
 	topics    []broker.TopicSample
 	rows      map[key]row // the total, and the topics and consumer groups that are not idle
-	idle      row         // of all others
+	idle      row         // the row of all others
 }
 
 // row returns the values of the total, a topic or a consumer group, and whether the sample has it.

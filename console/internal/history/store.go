@@ -60,9 +60,9 @@ const (
 	kindTotal kind = iota
 	kindTopic
 	kindConsumer
-	kindRequests // of a node, or of all nodes for the name ""
-	kindStorage  // of a node, or of the fullest one for the name ""
-	kindOutlook  // of a node; it is in no chart
+	kindRequests // the requests of a node, or of all nodes for the name ""
+	kindStorage  // the storage of a node, or of the fullest one for the name ""
+	kindOutlook  // the outlook of a node; it is in no chart
 	kindCount
 )
 
@@ -116,7 +116,7 @@ func (k key) isLimited() bool { return k.kind == kindTopic || k.kind == kindCons
 type series struct {
 	updated int64                      // Unix time of the newest sample
 	active  int64                      // Unix time of the newest sample that was not idle
-	topicID uint64                     // of a topic's series; 0 if unknown
+	topicID uint64                     // the topic id of a topic's series; 0 if unknown
 	counts  [len(ranges)][width]uint16 // the number of samples in the newest point of each range
 	points  [len(ranges)]runs
 }
@@ -250,7 +250,7 @@ func (st *store) recordTraffic(unix int64, t traffic) {
 	}
 
 	var pace wait.Pacer // only readers of charts wait for the mutex
-	var past *series    // of each new series
+	var past *series    // the past of each new series
 	for k := range t.rows {
 		pace.Step()
 		if st.series[k] != nil {

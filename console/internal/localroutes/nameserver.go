@@ -12,7 +12,7 @@ import (
 // NameServer answers route queries for one broker group, and names the local member as its leader.
 type NameServer struct {
 	Group     string
-	Address   string // of the member
+	Address   string // the address of the member
 	Inspector *broker.Inspector
 }
 

@@ -20,7 +20,7 @@ import (
 // Filter says which dead letters are meant. Empty fields mean all.
 type Filter struct {
 	Key   string // one of KEYS, or the unique id
-	Topic string // of origin
+	Topic string // the topic of origin
 	Since time.Time
 	// Offsets selects dead letters by their offsets in queue 0, the only queue that brokers write them to.
 	Offsets []int64
@@ -49,7 +49,7 @@ type Reader struct {
 	Client  *client.Client
 	Group   string
 	Filter  Filter
-	Timeout time.Duration // of each question
+	Timeout time.Duration // the time limit of each question
 }
 
 // errBehind is the answer of a member that has not caught up with what its leader had.

@@ -49,7 +49,7 @@ const resendAtOnce = 16
 // Resender sends dead letters again.
 type Resender struct {
 	Reader  Reader
-	ToTopic bool // of origin, so that every group gets it; else to the group's retry topic
+	ToTopic bool // it sends to the topic of origin, so that every group gets it; else to the group's retry topic
 	Again   bool // also what was sent again before
 	Dry     bool // only look what would be sent
 

@@ -37,7 +37,7 @@ type Request struct {
 	// then selects among the lite topics.
 	Prefix string
 	After  string // the last name, or for CodeDescribe the last consumer group, of the previous page
-	Limit  int    // of a page; 0 means LimitDefault
+	Limit  int    // the size of a page; 0 means LimitDefault
 	Group  string // CodeDelete: remove only the offset and the leases of this consumer group
 }
 
@@ -82,7 +82,7 @@ type Queue struct {
 type Page struct {
 	Queues []Queue `json:"queues"`
 	More   bool    `json:"more"`
-	Total  int     `json:"total"` // of the parent topic or the broker group, whatever the prefix
+	Total  int     `json:"total"` // the total of the parent topic or the broker group, whatever the prefix
 }
 
 // Details is a light queue with a page of its consumers, in the order of their names: the consumer groups that have an
@@ -91,7 +91,7 @@ type Details struct {
 	Queue
 	Consumers   []Consumer   `json:"consumers"`
 	More        bool         `json:"more"`
-	Subscribers []Subscriber `json:"subscribers"` // of a lite topic; at most LimitMax
+	Subscribers []Subscriber `json:"subscribers"` // the subscribers of a lite topic; at most LimitMax
 }
 
 // Subscriber is a client that receives a lite topic. A wildcard group is listed once, with the client "*".

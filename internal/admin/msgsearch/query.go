@@ -35,7 +35,7 @@ type Query struct {
 	SQL    string    `json:"sql,omitempty"`    // an SQL92 expression
 	Text   string    `json:"text,omitempty"`   // see Text
 	Cursor string    `json:"cursor,omitempty"` // from the previous page; it replaces From and Until
-	Limit  int       `json:"limit,omitempty"`  // of the matches in the page; 0 for MatchesMax
+	Limit  int       `json:"limit,omitempty"`  // the most matches in the page; 0 for MatchesMax
 	// Floor ends the page before the first match that was stored earlier, because another broker group may have a newer
 	// one.
 	Floor time.Time `json:"floor,omitzero"`

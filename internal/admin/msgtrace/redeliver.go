@@ -21,7 +21,7 @@ var ErrRefused = errors.New("the message cannot be redelivered")
 // Redelivery names a message, as for Find, and the consumer group that is to receive it again.
 type Redelivery struct {
 	Key, Topic, Group string
-	Timeout           time.Duration // of each query
+	Timeout           time.Duration // the time limit of each query
 }
 
 // Run puts a copy of the message into the consumer group's retry topic.

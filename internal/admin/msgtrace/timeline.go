@@ -35,7 +35,7 @@ type Step struct {
 	Attempts int32     `json:"attempts,omitempty"` // that had failed by then
 	Due      time.Time `json:"due,omitzero"`
 	Producer string    `json:"producer,omitempty"` // producer group of a transaction
-	Checks   int       `json:"checks,omitempty"`   // of a pending transaction
+	Checks   int       `json:"checks,omitempty"`   // the checks of a pending transaction
 
 	// Where the step stored a copy, if it did.
 	OffsetID string `json:"offset_id,omitempty"`

@@ -28,7 +28,7 @@ type Intent struct {
 	Cancel   bool          `json:"cancel,omitempty"`
 	Patience time.Duration `json:"patience_ns,omitempty"` // for each phase; 0 is unlimited
 
-	To   topicattr.Layout `json:"to,omitempty"` // of a resize; its keys are all broker groups that take part
+	To   topicattr.Layout `json:"to,omitempty"` // the target of a resize; its keys are all broker groups that take part
 	Skip []string         `json:"skip,omitempty"`
 
 	Force          bool `json:"force,omitempty"`
@@ -49,7 +49,7 @@ const (
 type Operation struct {
 	Intent
 	ID      string    `json:"id"`                // chosen by whoever made the intent, so the request can be repeated
-	Lineage string    `json:"lineage,omitempty"` // of the catalog group when it recorded the intent
+	Lineage string    `json:"lineage,omitempty"` // the lineage of the catalog group when it recorded the intent
 	Begun   bool      `json:"begun,omitempty"`   // producers are or were affected
 	Reason  string    `json:"reason,omitempty"`  // why the catalog's leader has given it up
 	Outcome string    `json:"outcome,omitempty"` // "" while it is in progress
@@ -61,8 +61,8 @@ type Operation struct {
 // time that a leader has measured, and so depends on no clock.
 type Wait struct {
 	For    string        `json:"for"`               // the phase
-	Passed time.Duration `json:"passed_ns"`         // of the RouteDelay
-	Left   time.Duration `json:"left_ns,omitempty"` // of the time limit; 0 if that is unknown or there is none
+	Passed time.Duration `json:"passed_ns"`         // the elapsed part of the RouteDelay
+	Left   time.Duration `json:"left_ns,omitempty"` // the rest of the time limit; 0 if that is unknown or there is none
 }
 
 // InProgress reports whether there is an operation that has not ended. op may be nil.

@@ -64,7 +64,7 @@ type Status struct {
 // TopicStatus is a topic in one broker group.
 type TopicStatus struct {
 	Queues
-	Version int64            `json:"version"`           // of the placement; 0 if the topic was never placed
+	Version int64            `json:"version"`           // the version of the placement; 0 if the topic was never placed
 	Layout  string           `json:"layout,omitempty"`  // the fixed layout
 	Resize  *Resize          `json:"resize,omitempty"`  // the resize in progress
 	Ordered string           `json:"ordered,omitempty"` // why the topic counts as ordered
@@ -94,9 +94,11 @@ func RemarkStaticQueues(topic string) string {
 
 // Queues are the queues of a topic in one broker group.
 type Queues struct {
-	Read    int32  `json:"read"`
-	Write   int32  `json:"write"`
-	Created uint64 `json:"created,omitempty"` // of the topic's catalog record, which tells a re-created topic from the old one; 0 without a record
+	Read  int32 `json:"read"`
+	Write int32 `json:"write"`
+	// Created is the first revision of the topic's catalog record, which tells a re-created topic from the old one; 0
+	// without a record.
+	Created uint64 `json:"created,omitempty"`
 }
 
 // The phases of a resize. The topic refuses sends in all of them.

@@ -32,8 +32,8 @@ type Cluster struct {
 type survey struct {
 	topic   string
 	leaders map[string]string  // the addresses of all registered broker groups
-	status  map[string]*Status // of those that were asked and have answered
-	failed  map[string]error   // of those that were asked and have not
+	status  map[string]*Status // the statuses of those that were asked and have answered
+	failed  map[string]error   // the errors of those that were asked and have not
 }
 
 // call sends a request with a JSON body, and decodes the response into result unless that is nil.

@@ -62,7 +62,7 @@ type Node struct {
 	GRPC     string    `json:"grpc,omitempty"` // listen address
 	Port     int       `json:"port,omitempty"` // the lowest port of its members; 0: each broker group's usual ports
 	State    NodeState `json:"state"`
-	ID       string    `json:"id,omitempty"` // of its directory; a wiped disk has another
+	ID       string    `json:"id,omitempty"` // the id of its directory; a wiped disk has another
 
 	// Registered says that the node has confirmed its addresses and those of its members. No other node's file changes
 	// them.

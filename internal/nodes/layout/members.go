@@ -325,7 +325,7 @@ func (l draft) shrink(g *Group, count int, p *planner, o *Observed) error {
 		rank := func(node string) []int {
 			return []int{oneIf(!o.hasData(g, node)), oneIf(!g.Member(node).Established), p.closeness(voters, node), p.load[node], oneIf(node != leader)}
 		}
-		slices.Reverse(voters) // of equals, the newest
+		slices.Reverse(voters) // the newest goes first among equals
 		node := slices.MaxFunc(voters, func(a, b string) int { return slices.Compare(rank(a), rank(b)) })
 		l.wishRemoval(g, g.Member(node), Remove)
 		p.load[node]--

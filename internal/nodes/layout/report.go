@@ -83,7 +83,7 @@ type Step struct {
 	Move    Move   `json:"move"`
 	Done    bool   `json:"done,omitempty"`
 	Waiting string `json:"waiting,omitempty"`
-	Lineage string `json:"lineage,omitempty"` // of the leader's log
+	Lineage string `json:"lineage,omitempty"` // the lineage of the leader's log
 	// NoMajority means that too few voters answer for a change of the members. A draining member does not count.
 	NoMajority bool `json:"noMajority,omitempty"`
 }
@@ -109,7 +109,7 @@ type Observed struct {
 	Heard      bool // the running nodes have had the time to find this leader
 	Reconciles bool // the catalog group is at ReconcileLevel
 	Cluster    identity.ClusterID
-	Origin     identity.Origin // of the catalog group's lineage
+	Origin     identity.Origin // the origin of the catalog group's lineage
 	Node       string          // the leader's
 	File       *Layout         // what the leader's cluster file says; nil until its node has reported
 

@@ -58,16 +58,16 @@ type NodeStatus struct {
 	Up      bool      `json:"up"`
 	Groups  []string  `json:"groups"`
 	Leads   []string  `json:"leads"`
-	Problem string    `json:"problem,omitempty"`    // of the node, or of one of its members
+	Problem string    `json:"problem,omitempty"`    // a problem of the node, or of one of its members
 	Room    *int64    `json:"room_bytes,omitempty"` // free disk space above store.disk_free_min
 
-	Views map[string]string `json:"client_views,omitempty"` // of raftmq node add
+	Views map[string]string `json:"client_views,omitempty"` // the views of raftmq node add
 }
 
 // MoveStatus describes a move.
 type MoveStatus struct {
 	Move
-	BytesLeft int64  `json:"bytes_left"` // of log that the new member lacks
+	BytesLeft int64  `json:"bytes_left"` // the size of log that the new member lacks
 	Waiting   string `json:"waiting"`
 	Kind      Kind   `json:"kind,omitempty"`
 	Blocked   bool   `json:"blocked,omitempty"` // it waits for the operator, e.g. since its broker group is lost

@@ -22,7 +22,7 @@ type Store struct {
 // Request describes a call to the store.
 type Request struct {
 	Method string // "Put", "PutIfAbsent", "Get", "Delete" or "List"
-	Name   string // of the object, or the prefix
+	Name   string // the name of the object, or the prefix
 }
 
 // Fault is what happens to a request. The zero value is no fault.

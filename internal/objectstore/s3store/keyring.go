@@ -20,7 +20,7 @@ const (
 // Keys are the credentials that sign requests.
 type Keys struct {
 	Access, Secret string
-	Token          string    // of temporary keys
+	Token          string    // the session token of temporary keys
 	Expires        time.Time // zero if unknown
 }
 
@@ -44,7 +44,7 @@ type keyring struct {
 	mu       sync.Mutex
 	source   Source // nil if the keys are fixed
 	keys     Keys
-	failure  error // of the last fetch
+	failure  error // the error of the last fetch
 	fetched  time.Time
 	renewAt  time.Time
 	fetching chan struct{} // closed at the end of the running fetch; nil if there is none

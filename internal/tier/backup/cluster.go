@@ -44,8 +44,8 @@ type Entry struct {
 	Owner      uint32       `json:"owner"`
 	Lineage    string       `json:"lineage"`
 	Archived   offset.Index `json:"archived"`            // the snapshot point at which the archive ends
-	Since      time.Time    `json:"since"`               // of the archive's first entry
-	Alive      time.Time    `json:"alive"`               // of this one
+	Since      time.Time    `json:"since"`               // the time of the archive's first entry
+	Alive      time.Time    `json:"alive"`               // the time of this one
 	Restorable time.Time    `json:"restorable,omitzero"` // a restore has all that was acknowledged before
 
 	Writer  string    `json:"writer"`        // random, for one term of one leader

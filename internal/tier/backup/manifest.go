@@ -11,12 +11,12 @@ import (
 // Manifest describes a snapshot from which a restore can begin.
 type Manifest struct {
 	Snapshot offset.Index `json:"snapshot"` // 0: there is none, and the chunks begin with the first entry of the log
-	Term     offset.Term  `json:"term"`     // of the leader that wrote it
+	Term     offset.Term  `json:"term"`     // the term of the leader that wrote it
 	Parts    int          `json:"parts"`    // objects into which the snapshot is split
 	Through  offset.Index `json:"through"`  // the chunks must reach this entry (invariant 2)
 
 	Level     uint32    `json:"level"`   // feature level of the broker group
-	Version   string    `json:"version"` // of the program that wrote it
+	Version   string    `json:"version"` // the version of the program that wrote it
 	Created   time.Time `json:"created"`
 	GroupTime int64     `json:"group_time"` // ms, when it was written
 

@@ -60,7 +60,7 @@ func (h History) partName(m *Manifest, part int) string {
 type listed struct {
 	name  string
 	owner uint32
-	index offset.Index // of a manifest's or part's snapshot, or of a chunk's first entry
+	index offset.Index // the index of a manifest's or part's snapshot, or of a chunk's first entry
 	chunk Chunk
 }
 

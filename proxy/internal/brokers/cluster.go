@@ -37,7 +37,7 @@ const (
 type Cluster struct {
 	Logger   hclog.Logger
 	Routes   Router
-	Types    *settings[[]pb.MessageType] // of the messages that each topic takes
+	Types    *settings[[]pb.MessageType] // the types of the messages that each topic takes
 	Groups   *settings[protocol.SubscriptionGroupConfig]
 	Serving  sync.WaitGroup // connections to members in this process, and work that outlasts a request
 	Stopping chan struct{}  // closed when the proxy begins to stop

@@ -45,7 +45,7 @@ type liteConsumer struct {
 	receives atomic.Uint32 // counts the receives that search all broker groups
 
 	mu            sync.Mutex
-	group, parent string                         // of the last sync
+	group, parent string                         // the names of the last sync
 	turns         map[string]*semaphore.Weighted // by broker group; a partial change takes one unit, a full sync all
 	recent, older map[string]bool                // whether the last partial change of a lite topic was an addition
 	rotated       time.Time                      // when recent was begun

@@ -14,7 +14,7 @@ import (
 // Service serves the requests of consumers.
 type Service struct {
 	cluster   *brokers.Cluster
-	replies   *memory.Budget // of the process; may be nil
+	replies   *memory.Budget // the budget of the process; may be nil
 	queues    queueReader
 	listeners seenListeners
 	silent    silentGroups

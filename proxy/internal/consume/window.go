@@ -47,7 +47,7 @@ func (w *window) finish(took time.Duration, startedAtOnce bool, load int, now ti
 	w.heldTime = average(w.heldTime, took)
 	if startedAtOnce {
 		w.jobTime = average(w.jobTime, took)
-	} else if w.overtaken == 0 { // of uneven jobs the short ones finish first, so their times say little
+	} else if w.overtaken == 0 { // among uneven jobs the short ones finish first, so their times say little
 		w.jobTime = min(w.jobTime, w.heldTime)
 		w.hasWaited = w.hasWaited || w.heldTime > w.jobTime*5/4
 	}

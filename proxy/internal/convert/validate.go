@@ -17,7 +17,7 @@ import (
 // Source: GrpcValidator and SendMessageActivity of RocketMQ's proxy.
 const (
 	userPropertiesMax    = 128
-	userPropertyBytesMax = 16 << 10 // of all user properties, the tag and the keys
+	userPropertyBytesMax = 16 << 10 // the total size of all user properties, the tag and the keys
 	messageGroupMax      = 63       // bytes
 	recoveryMax          = time.Hour
 )

@@ -37,7 +37,7 @@ type registration struct {
 type presence struct {
 	publishes   map[string]bool // topics
 	consumer    *protocol.ConsumerData
-	parents     []string             // of a lite consumer. They are no subscriptions: its group has no offsets in their queues
+	parents     []string             // the parent topics of a lite consumer. They are no subscriptions: its group has no offsets in their queues
 	pollTimeout *durationpb.Duration // its long-poll timeout; nil if it has not sent one
 }
 

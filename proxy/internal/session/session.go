@@ -39,7 +39,7 @@ const (
 type sessionID struct {
 	ID       string     // as the client says it
 	user     string     // "" without credentials
-	host     netip.Addr // of a user: its rules may depend on it, and brokers see one address for a session
+	host     netip.Addr // the host of a user: its rules may depend on it, and brokers see one address for a session
 	rejected bool       // its credentials were not accepted
 }
 
@@ -62,7 +62,7 @@ type Session struct {
 	Cluster *brokers.Cluster
 	table   *Table
 	sessionID
-	from     net.Addr // of its first request
+	from     net.Addr // the source address of its first request
 	came     time.Time
 	Version  string // as the client says it
 	Language protocol.Language

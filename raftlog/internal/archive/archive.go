@@ -64,7 +64,7 @@ type Reader struct {
 	tar  *tar.Reader
 	name string
 	sum  hash.Hash
-	sums strings.Builder // of the parts read so far
+	sums strings.Builder // the checksums of the parts read so far
 
 	read   int64 // bytes of the present part
 	summed int64 // bytes after those that sum has already; see Resume

@@ -167,7 +167,7 @@ func chunk(b []byte) []byte {
 // Offer is a snapshot that another member has.
 type Offer struct {
 	From  raft.ServerID
-	Term  uint64 // of the leader that sends it; 0 for a copy that was asked for
+	Term  uint64 // the term of the leader that sends it; 0 for a copy that was asked for
 	Image []byte // as Image.Describe returned it
 
 	link *link

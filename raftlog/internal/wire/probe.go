@@ -24,7 +24,7 @@ const bootstrapTimeout = 5 * time.Second
 type Probe struct {
 	Empty    bool           // it holds nothing of a group
 	Lineage  commitlog.UUID // zero if it has no group
-	ListHash string         // of the members that it is configured with
+	ListHash string         // the hash of the members that it is configured with
 }
 
 // Assignment is a group that an empty member is handed.

@@ -10,8 +10,8 @@ import (
 type pendingAnswer struct {
 	t        *Transport
 	answers  <-chan raft.RPCResponse // nil: unavailable
-	last     offset.Index            // of the entries that a success acknowledges
-	requests int                     // of the leader's, which all get the answer
+	last     offset.Index            // the last of the entries that a success acknowledges
+	requests int                     // the number of the leader's requests, which all get the answer
 }
 
 // submitAppends hands append requests to raft until received is closed. A leader sends few entries a request, and raft

@@ -31,7 +31,7 @@ func addLogs(a *archive, logs []logEnd) {
 	names := map[string]int{}
 	for _, l := range logs {
 		name := filepath.Base(l.file)
-		if names[name]++; names[name] > 1 { // of several directories
+		if names[name]++; names[name] > 1 { // several directories have a file with this name
 			name = fmt.Sprintf("%d-%s", names[name], name)
 		}
 		a.add(path.Join("logs", name), l.text, l.err)

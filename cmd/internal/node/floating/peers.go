@@ -30,7 +30,7 @@ type peers struct {
 	mu          sync.Mutex
 	all         map[string]*peer
 	own         *state
-	connections map[Connection]bool // of this node
+	connections map[Connection]bool // the connections of this node
 	subscribers map[*subscriber]bool
 }
 

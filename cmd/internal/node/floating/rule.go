@@ -43,7 +43,7 @@ func (s *state) canStandIn() bool {
 // view is what one node knows of the cluster.
 type view struct {
 	nodes  []Node
-	states map[string]*state // of this node, and of those that it hears
+	states map[string]*state // the states of this node, and of those that it hears
 }
 
 // vote returns the node that should hold the address of nodes[owner]. In this order, that is the owner if it is ready

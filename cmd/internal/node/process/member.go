@@ -38,7 +38,7 @@ type member struct {
 		placement placement
 		instance  *instance
 		failure   error           // why instance has ended; nil while it runs
-		reloaded  *broker.Options // of the last reload, for the next instance
+		reloaded  *broker.Options // the options of the last reload, for the next instance
 	}
 }
 

@@ -244,7 +244,7 @@ const proxyReadyLine = "rocketmq-proxy startup successfully"
 type probe struct {
 	client    *remoting.Client
 	addresses func() []string
-	needsAll  bool           // of the NameServers that answer
+	needsAll  bool           // it needs all of the NameServers that answer
 	answers   []probedRoutes // since the last reset
 }
 

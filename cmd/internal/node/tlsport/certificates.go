@@ -16,7 +16,7 @@ import (
 type Files struct {
 	Certificate string // with its chain, in any order
 	Key         string // "": it is in the file of the certificate
-	CA          string // of the other side; "" believes what the system does
+	CA          string // the CA of the other side; "" uses the system's trust store
 }
 
 // Certificates are the current contents of Files.

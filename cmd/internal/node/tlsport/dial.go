@@ -47,7 +47,7 @@ func (c *Certificates) Client(host string) *tls.Config {
 	if h.certificate != nil {
 		t.GetClientCertificate = func(wanted *tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			if wanted.SupportsCertificate(h.certificate) != nil {
-				return &tls.Certificate{}, nil // of another authority: the server may want none
+				return &tls.Certificate{}, nil // ours is from another authority, and the server may want none
 			}
 			return h.certificate, c.fault(h, nil)
 		}
