@@ -76,7 +76,11 @@ func (s Settings) workload() Settings {
 	if s.Rate > 0 {
 		s.Rate = 1 // open and closed loops measure latency differently
 	}
-	s.Topic, s.Group, s.Endpoint, s.Timeout, s.anyQueues = "", "", "", Duration{}, false
+	s.Topic = ""
+	s.Group = ""
+	s.Endpoint = ""
+	s.Timeout = Duration{}
+	s.anyQueues = false
 	s.Messages, s.Concurrency, s.Connections, s.Queues = 0, 0, 0, 0
 	return s
 }
@@ -122,7 +126,9 @@ func mergeStreams(reports []*Report, index int) (sum Stream, err error) {
 	for i, r := range reports {
 		s := &r.Runs[0].Streams[index]
 		sum.Name, sum.Seconds = s.Name, max(sum.Seconds, s.Seconds)
-		sum.Messages, sum.Bytes, sum.Errors = sum.Messages+s.Messages, sum.Bytes+s.Bytes, sum.Errors+s.Errors
+		sum.Messages += s.Messages
+		sum.Bytes += s.Bytes
+		sum.Errors += s.Errors
 		if !latencies.addBars(s.Bars, s.Latency.Count) {
 			return sum, fmt.Errorf("report %d has a damaged histogram in the stream %q", i+1, s.Name)
 		}
@@ -133,6 +139,7 @@ func mergeStreams(reports []*Report, index int) (sum Stream, err error) {
 			steps[n] = append(steps[n], p)
 		}
 	}
+
 	sum.Latency, sum.Bars = latencies.Summary(), latencies.Bars()
 	if sum.Seconds > 0 {
 		sum.Rate, sum.MBps = round(float64(sum.Messages)/sum.Seconds, 1), round(float64(sum.Bytes)/sum.Seconds/1e6, 3)

@@ -45,8 +45,9 @@ func (r *running) receive(ctx context.Context) error {
 		return err
 	}
 	defer w.leave()
-	sent, received, acked := NewRecorder("sent", r.settings, r.settings.Connections),
-		NewRecorder("received", r.settings, r.settings.Connections), NewRecorder("acknowledged", r.settings, r.settings.Connections)
+	sent := NewRecorder("sent", r.settings, r.settings.Connections)
+	received := NewRecorder("received", r.settings, r.settings.Connections)
+	acked := NewRecorder("acknowledged", r.settings, r.settings.Connections)
 	if err := r.begin(ctx, sent, received, acked); err != nil {
 		return err
 	}

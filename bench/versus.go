@@ -334,7 +334,9 @@ func (v *Versus) fillBacklog(ctx context.Context, side *Side) (string, error) {
 	setDefault(&v.Settings.Backlog, int64(roundRate(v.estimates().Min*backlogTrials*v.Settings.Trial.Seconds())))
 	s := v.load(side, side.estimate()*3/4, 1)
 	_, s.Topic = side.Topics()
-	s.Kind, s.Messages, s.Warmup = Produce, v.Settings.Backlog, Duration{}
+	s.Kind = Produce
+	s.Messages = v.Settings.Backlog
+	s.Warmup = Duration{}
 	s.Duration.Duration += 2 * dueAt(s.Rate, s.Messages)
 	run, err := side.runAccepted(ctx, s)
 	if err != nil {

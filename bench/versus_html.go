@@ -40,7 +40,9 @@ func (v *Versus) figures() (all []versusFigure) {
 			all = append(all, versusFigure{c.title, caption, c.svg()})
 		}
 	}
-	a, b, live := v.Sides[0], v.Sides[1], rateText(v.LiveRate)+" msg/s"
+	a := v.Sides[0]
+	b := v.Sides[1]
+	live := rateText(v.LiveRate) + " msg/s"
 	add(v.barChart("Capacity, messages per second", (*Side).capacities, rateText),
 		fmt.Sprintf("The highest rate at which no send fails, the consumers keep up, and delivery meets %v. Higher is better.", v.Settings.SLO))
 	if len(a.Curve) > 0 && len(b.Curve) > 0 {
@@ -107,7 +109,9 @@ func (v *Versus) timeChart(title string) *chart {
 }
 
 func (v *Versus) warmUpChart() *chart {
-	a, b, length := v.Sides[0].WarmUpRates, v.Sides[1].WarmUpRates, warmUpTrials*v.Settings.Trial.Seconds()
+	a := v.Sides[0].WarmUpRates
+	b := v.Sides[1].WarmUpRates
+	length := warmUpTrials * v.Settings.Trial.Seconds()
 	c := newChart("Warm-up", secondsAxis(float64(max(len(a), len(b)))*length), vertical(0, SpreadOf(slices.Concat(a, b)).Max*1.1, false, rateText))
 	for i, rates := range [][]float64{a, b} {
 		var line []point

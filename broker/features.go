@@ -318,7 +318,9 @@ func Requests() []protocol.CodeInfo {
 	rules := startingRules()
 	for _, info := range protocol.Codes {
 		if r := rules[info.Code]; r != nil {
-			info.Class, info.Broker, info.Note = r.Class, protocol.Served, r.Note
+			info.Class = r.Class
+			info.Broker = protocol.Served
+			info.Note = r.Note
 			if r.NoEffect {
 				info.Broker = protocol.NoEffect
 			}

@@ -298,13 +298,17 @@ func (i deliveryTracer) setStatus(f *Fate, g *state.Group, sub subscription.Reco
 	standing, lease := i.state.Standing(q, m.QueueOffset)
 	next, known := backlog.Next(i.state, g.Name, t.Name, m.QueueID)
 	passed := standing == state.Done || (known && m.QueueOffset < next)
+
 	var excluded bool
 	f.Filter, excluded = decisiveFilter(i.backlog.Filters(g.Name, t.Name, m.QueueID, m.QueueOffset, passed), m)
+
 	switch {
 	case sub.Broadcast && !excluded, topicattr.Broadcasts(g.Attributes):
 		f.Fate = FateBroadcast
 	case standing == state.Taken:
-		f.Fate, f.Deliveries, f.Due = i.leaseStatus(q, lease), lease.Deliveries, i.leaseEnd(lease.Until)
+		f.Fate = i.leaseStatus(q, lease)
+		f.Deliveries = lease.Deliveries
+		f.Due = i.leaseEnd(lease.Until)
 	case i.setRetryStatus(f, m):
 	case passed && i.wasSkipped(q, sub, t, m):
 		f.Fate = FateSkipped
@@ -369,7 +373,9 @@ func (i deliveryTracer) setRetryStatus(f *Fate, m *message.Message) bool {
 	}
 
 	retry := message.RetryTopic(f.Group)
-	dead, delayed, retried := i.newestCopy(message.DLQTopic(f.Group), id, "", m), i.newestCopy(message.ScheduleTopic, id, retry, m), i.newestCopy(retry, id, "", m)
+	dead := i.newestCopy(message.DLQTopic(f.Group), id, "", m)
+	delayed := i.newestCopy(message.ScheduleTopic, id, retry, m)
+	retried := i.newestCopy(retry, id, "", m)
 	if dead != nil {
 		f.Deliveries = int(dead.ReconsumeTimes)
 	}

@@ -164,7 +164,9 @@ func (c Config) arrange(l *layout.Layout, isRegistered func(node string) bool) C
 		at := slices.IndexFunc(c.Brokers, func(b Broker) bool { return b.Name == g.Name })
 		if at < 0 {
 			added := file.Brokers[0]
-			added.Name, added.Peers, added.Raft.PreferredLeader = g.Name, nil, ""
+			added.Name = g.Name
+			added.Peers = nil
+			added.Raft.PreferredLeader = ""
 			at, c.Brokers = len(c.Brokers), append(c.Brokers, added)
 		}
 		if g.Retired && at > 0 {
@@ -199,12 +201,18 @@ func (from *moved) peer(m layout.Member, listed *Peer) Peer {
 	case !slices.Contains(from.nodes, m.Node):
 	case listed != nil:
 		p = *listed
-		m.Raft, m.Client, m.Listen, m.Views = p.Raft, p.Client, p.Listen, layout.ViewsOf(maps.Collect(p.Views.All()))
+		m.Raft = p.Raft
+		m.Client = p.Client
+		m.Listen = p.Listen
+		m.Views = layout.ViewsOf(maps.Collect(p.Views.All()))
 	case n != nil:
 		host, raftHost := from.file.NodeHosts(m.Node)
 		m.Rehost(n, host, raftHost)
 	}
-	p.Raft, p.Client, p.Listen, p.Views = m.Raft, m.Client, m.Listen, TableOf(from.layout.MemberViews(&m))
+	p.Raft = m.Raft
+	p.Client = m.Client
+	p.Listen = m.Listen
+	p.Views = TableOf(from.layout.MemberViews(&m))
 	return p
 }
 

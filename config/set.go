@@ -15,7 +15,9 @@ func Set(block any, key, text string) error {
 	s := schemaOf(v.Type())
 	for head, rest, nested := strings.Cut(key, "."); nested; head, rest, nested = strings.Cut(key, ".") {
 		f := s.find(head)
-		v, s, key = v.Field(f.index), f.block, rest
+		v = v.Field(f.index)
+		s = f.block
+		key = rest
 	}
 	f := s.find(key)
 	parsed, err := f.parse(text, true)

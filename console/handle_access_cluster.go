@@ -116,7 +116,9 @@ func summarize(results admin.Results) error {
 			whys = append(whys, why)
 		}
 	}
-	done, many, why := strconv.Itoa(len(results)-len(all)), strconv.Itoa(len(results)), strings.Join(whys, "; ")
+	done := strconv.Itoa(len(results) - len(all))
+	many := strconv.Itoa(len(results))
+	why := strings.Join(whys, "; ")
 	switch {
 	case len(all) == 0:
 		return nil

@@ -200,5 +200,7 @@ func recordPlace(m *raftlog.BackupManifest, s broker.Status) {
 	for _, member := range s.Raft.Members {
 		members = append(members, member.ID.Name()+"="+member.Address)
 	}
-	m.Cluster, m.NameServers, m.Members = s.Catalog.Cluster, strings.Join(slices.Sorted(maps.Keys(s.NameServers)), " "), strings.Join(members, " ")
+	m.Cluster = s.Catalog.Cluster
+	m.NameServers = strings.Join(slices.Sorted(maps.Keys(s.NameServers)), " ")
+	m.Members = strings.Join(members, " ")
 }

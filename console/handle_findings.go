@@ -184,8 +184,12 @@ func (h *findingsHandler) getGroupHealth() http.HandlerFunc {
 // checkGroup returns the findings about a local member's broker group that the caller may see. It judges the newest
 // sample. With ?consumer= it judges only that consumer group.
 func (h *findingsHandler) checkGroup(m inspectable, r *http.Request, limits health.Thresholds) (found []health.Finding) {
-	group, now, st := m.Status().Name, time.Now(), m.State()
-	recorder, c, only := h.recorders[group], callerOf(r), r.URL.Query().Get("consumer")
+	group := m.Status().Name
+	now := time.Now()
+	st := m.State()
+	recorder := h.recorders[group]
+	c := callerOf(r)
+	only := r.URL.Query().Get("consumer")
 	latest, counted := recorder.Latest(), 0
 	for i := range latest.Consumers {
 		sample := &latest.Consumers[i]

@@ -64,7 +64,10 @@ func (h *nodeHandler) getProcess(w http.ResponseWriter, _ *http.Request) {
 			v.Role = "stopped"
 		}
 		if u := h.recorders[v.Group].Nodes()[v.Node]; u.DiskTotal > 0 { // sampled, so that this route does not wait for a disk that hangs
-			v.DiskTotal, v.DiskFree, v.DiskReserve, v.DiskSetAside = u.DiskTotal, u.DiskFree, u.DiskReserve, u.DiskSetAside
+			v.DiskTotal = u.DiskTotal
+			v.DiskFree = u.DiskFree
+			v.DiskReserve = u.DiskReserve
+			v.DiskSetAside = u.DiskSetAside
 		}
 		if b, can := current(m).(inspectable); can {
 			if i := b.Inspector(); i != nil {

@@ -27,7 +27,9 @@ type searchHandler struct {
 
 func (h *searchHandler) getMatches() http.HandlerFunc {
 	return serveQuery(h.router, nil, func(_ *broker.Inspector, r *http.Request) (Matches, bool, error) {
-		st, c, text := h.local.state(r.PathValue("group")), callerOf(r), r.URL.Query().Get("q")
+		st := h.local.state(r.PathValue("group"))
+		c := callerOf(r)
+		text := r.URL.Query().Get("q")
 		topics, _ := st.Topics()
 		groups, _ := st.Groups()
 		topicNames, groupNames := make([]string, len(topics)), make([]string, len(groups))

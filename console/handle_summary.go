@@ -103,7 +103,9 @@ func (h *summaryHandler) localTotals(m Member, c *caller) (all groupTotals) {
 		}
 		total := consumerTotal{Name: g.Name, Enabled: g.ConsumeEnable, RateOut: roundRate(latest.Consumer(g.Name).Out)}
 		if len(samples) > 0 && samples[0].Name == g.Name {
-			total.Contradicts, total.Clients, total.Retries = samples[0].Contradicts, samples[0].Clients, samples[0].Retries
+			total.Contradicts = samples[0].Contradicts
+			total.Clients = samples[0].Clients
+			total.Retries = samples[0].Retries
 			total.Backlog = samples[0].Backlog
 			for _, p := range samples[0].Topics {
 				total.Lag += p.Lag
@@ -138,13 +140,20 @@ func sumGroups(groups []string, parts []groupTotals) (s summary) {
 			s.Missing = append(s.Missing, groups[n])
 		}
 	}
+
 	topics = mergeByName(topics, func(t *topicTotal) string { return t.Name }, func(sum, t *topicTotal) {
-		sum.Messages, sum.RateIn, sum.RateOut = sum.Messages+t.Messages, sum.RateIn+t.RateIn, sum.RateOut+t.RateOut
+		sum.Messages += t.Messages
+		sum.RateIn += t.RateIn
+		sum.RateOut += t.RateOut
 	})
 	consumers = mergeByName(consumers, func(c *consumerTotal) string { return c.Name }, func(sum, c *consumerTotal) {
-		sum.Enabled, sum.Contradicts, sum.Clients = sum.Enabled && c.Enabled, sum.Contradicts || c.Contradicts, max(sum.Clients, c.Clients)
+		sum.Enabled = sum.Enabled && c.Enabled
+		sum.Contradicts = sum.Contradicts || c.Contradicts
+		sum.Clients = max(sum.Clients, c.Clients)
 		sum.Backlog = sum.Backlog.Plus(c.Backlog)
-		sum.Lag, sum.Retries, sum.RateOut = sum.Lag+c.Lag, sum.Retries+c.Retries, sum.RateOut+c.RateOut
+		sum.Lag += c.Lag
+		sum.Retries += c.Retries
+		sum.RateOut += c.RateOut
 	})
 	slices.SortFunc(topics, func(a, b topicTotal) int {
 		return cmp.Or(cmp.Compare(b.RateIn, a.RateIn), cmp.Compare(b.Messages, a.Messages), cmp.Compare(a.Name, b.Name))
@@ -152,6 +161,7 @@ func sumGroups(groups []string, parts []groupTotals) (s summary) {
 	slices.SortFunc(consumers, func(a, b consumerTotal) int {
 		return cmp.Or(cmp.Compare(max(b.Backlog.Total(), b.Lag+b.Retries), max(a.Backlog.Total(), a.Lag+a.Retries)), cmp.Compare(a.Name, b.Name))
 	})
+
 	for _, c := range consumers {
 		s.Lag += c.Lag
 	}

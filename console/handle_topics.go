@@ -43,7 +43,9 @@ func (h *topicHandler) getTopics(w http.ResponseWriter, r *http.Request) {
 
 // listTopics returns the topics of a recovered member that the caller may see.
 func listTopics(m Member, latest *history.Snapshot, c *caller, withSystem bool) []Topic {
-	st, of, seesConsumers := m.State(), m.Status(), c.seesCluster()
+	st := m.State()
+	of := m.Status()
+	seesConsumers := c.seesCluster()
 	topics, _ := st.Topics()
 	out := make([]Topic, 0, len(topics))
 	for _, t := range topics {
@@ -146,7 +148,10 @@ func (t TopicChange) parse(name string) (client.TopicChange, error) {
 	if err != nil {
 		return c, err
 	}
-	c.ReadQueues, c.WriteQueues, c.Perm, c.Attributes = unlessZero(t.Queues), unlessZero(t.Queues), unlessZero(t.Perm), attributes.String()
+	c.ReadQueues = unlessZero(t.Queues)
+	c.WriteQueues = unlessZero(t.Queues)
+	c.Perm = unlessZero(t.Perm)
+	c.Attributes = attributes.String()
 	c.KeepDraining = true // forms send the number of write queues even if the user has not touched it
 	return c, nil
 }

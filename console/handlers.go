@@ -173,7 +173,9 @@ func newHandlers(o Options) *handlers {
 // peerSecrets returns the secrets that sign requests between nodes: those of the options, the token, and a random one
 // for requests of this process to itself.
 func peerSecrets(o Options, tokens keyring.Ring) keyring.Ring {
-	own, fixed, current := [][]byte{[]byte(rand.Text())}, o.PeerSecrets, o.CurrentPeerSecrets
+	own := [][]byte{[]byte(rand.Text())}
+	fixed := o.PeerSecrets
+	current := o.CurrentPeerSecrets
 	if current == nil {
 		current = func() [][]byte { return fixed }
 	}

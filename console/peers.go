@@ -122,7 +122,9 @@ type discoveryKey struct {
 func (s *discoveryCaches) of(c *Credentials) *discoveryCache {
 	key := discoveryKey{delegated: c.delegated}
 	if c.key != nil {
-		key.user, key.person, key.key = c.User, c.clientHost, *c.key
+		key.user = c.User
+		key.person = c.clientHost
+		key.key = *c.key
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -51,8 +51,11 @@ func (t *topology) replyRaftError(w http.ResponseWriter, m Member, err error) {
 	case errors.Is(err, raftlog.ErrBusy):
 		says, status = say("busy", "{why}", "why", why), http.StatusServiceUnavailable
 	}
+
 	f := failure(says)
-	f.Leader, f.LeaderAdmin, f.Unknown = leader, admin, errors.Is(err, raftlog.ErrUnknown)
+	f.Leader = leader
+	f.LeaderAdmin = admin
+	f.Unknown = errors.Is(err, raftlog.ErrUnknown)
 	reply(w, status, f)
 }
 

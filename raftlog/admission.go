@@ -79,7 +79,9 @@ func (n *Node) CommitSpace() commitlog.Space {
 	g.Leader.Report = diskspace.Report{End: end, Preallocated: s.Preallocated, Free: s.Free, Reserve: s.ReserveBytes}
 	tightest := g.Tightest(func(r diskspace.Report) int64 { return int64(r.End) + r.Preallocated + r.Free })
 	after := tightest.Project(0, end+offset.Physical(underWay))
-	s.Preallocated, s.Free, s.ReserveBytes = after.Preallocated, max(after.Free, 0), after.Reserve
+	s.Preallocated = after.Preallocated
+	s.Free = max(after.Free, 0)
+	s.ReserveBytes = after.Reserve
 	for _, v := range g.Followers {
 		s.Oldest = max(s.Oldest, v.Oldest)
 	}
@@ -191,7 +193,10 @@ func (a *admission) reported(from raft.ServerID, term uint64, report []byte) {
 func (a *admission) beginLocked(term uint64) {
 	if term > a.term {
 		inherited, _ := a.own.leaderNote()
-		a.term, a.reports, a.setAside, a.awaited = term, map[ServerID][]byte{}, inherited.SetAside, 0
+		a.term = term
+		a.reports = map[ServerID][]byte{}
+		a.setAside = inherited.SetAside
+		a.awaited = 0
 		a.absentSince, a.needs = map[ServerID]time.Time{}, diskspace.Needs{Copies: inherited.Copies}
 	}
 }

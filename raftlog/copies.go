@@ -228,6 +228,7 @@ func (c *copies) shortage(ctx context.Context, in *instance, s *copyState, b wir
 		return size+size/4+c.margin(s.room.Held+size) <= s.room.Spare // small messages add a quarter in indexes
 	}
 	isGrantUsedUp := func() bool { return s.granted > 0 && (s.granted >= grantBytesMax || !fits()) }
+
 	if time.Since(s.askedAt) >= grantTime || isGrantUsedUp() {
 		match, _, _ := peer.Progress(b.Term)
 		_, room, err := in.net.Room(ctx, name, peer.Address())
@@ -240,7 +241,9 @@ func (c *copies) shortage(ctx context.Context, in *instance, s *copyState, b wir
 		if match > 0 && !b.Snapshot && cmp.Or(errStored, errSent) == nil {
 			room.Spare -= max(int64(sent-stored), 0) // still in the pipeline
 		}
-		s.room, s.granted, s.askedAt = room, 0, time.Now()
+		s.room = room
+		s.granted = 0
+		s.askedAt = time.Now()
 	}
 	if fits() {
 		return ""

@@ -125,14 +125,18 @@ func (e *engine) switchTo(w *imageWriter, m *imageMeta) error {
 func (e *engine) raftConfig() *raft.Config {
 	c := raft.DefaultConfig()
 	c.LocalID = raft.ServerID(e.self)
-	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = e.opts.HeartbeatTimeout, e.opts.ElectionTimeout, e.opts.LeaderLeaseTimeout
+	c.HeartbeatTimeout = e.opts.HeartbeatTimeout
+	c.ElectionTimeout = e.opts.ElectionTimeout
+	c.LeaderLeaseTimeout = e.opts.LeaderLeaseTimeout
 	c.CommitTimeout = commitTimeout
 	c.MaxAppendEntries = maxAppendEntries
 	// Unbuffered: what waits in the buffer when raft is shut down would never be answered. The buffer showed no gain.
 	c.BatchApplyCh = false
 	c.ShutdownOnRemove = false
 	// Only retention deletes data (design D5), and only the Applier makes images (design D13).
-	c.TrailingLogs, c.SnapshotThreshold, c.SnapshotInterval = math.MaxUint64, math.MaxUint64, 24*time.Hour
+	c.TrailingLogs = math.MaxUint64
+	c.SnapshotThreshold = math.MaxUint64
+	c.SnapshotInterval = 24 * time.Hour
 	c.NoSnapshotRestoreOnStart = true
 	c.RestoreCommittedLogs = false
 	c.NoLegacyTelemetry = true

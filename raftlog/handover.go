@@ -137,7 +137,9 @@ func (w *fitnessWatch) look(ctx context.Context) {
 		return
 	}
 	if term := in.raft.CurrentTerm(); term != w.term {
-		w.term, w.unfit, w.fitterSince = term, nil, nil
+		w.term = term
+		w.unfit = nil
+		w.fitterSince = nil
 	}
 	a := w.assess(in)
 	w.checkStore(ctx, a, a.unfit[in.id].Defect != Fit)

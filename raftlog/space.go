@@ -159,7 +159,9 @@ func (w *spaceWatch) measure() {
 		w.opts.notify(Notice{Kind: NoticeDiskFree})
 	}
 
-	r.Reserve, r.Full, r.LargestSegment = log.ReserveBytes(), !hasSpace, log.LargestSegment()
+	r.Reserve = log.ReserveBytes()
+	r.Full = !hasSpace
+	r.LargestSegment = log.LargestSegment()
 	if r.Full {
 		r.SinceFull = max(int64(r.End-w.fullAt), 0)
 	}

@@ -124,7 +124,9 @@ func (q *outQueue) add(cmd *Command, l *Limits, c *call) error {
 		q.cur = buf
 		q.seal()
 		q.segs[len(q.segs)-1].call = c
-		c.lent, c.body, c.size = q, cmd.Body, n
+		c.lent = q
+		c.body = cmd.Body
+		c.size = n
 	default:
 		q.cur = buf
 		q.seal()
@@ -321,6 +323,9 @@ func (q *outQueue) forget() {
 	defer q.mu.Unlock()
 	q.total.Add(-q.counted)
 	q.budget.Add(-q.counted)
-	q.segs, q.next, q.counted, q.ended = nil, 0, 0, true
+	q.segs = nil
+	q.next = 0
+	q.counted = 0
+	q.ended = true
 	q.size.Store(0)
 }

@@ -397,29 +397,41 @@ func (r *reader) entries(size, most int) reader {
 }
 
 func (r *reader) groupQueue() (p leasePayload) {
-	p.group, p.topic, p.queue = r.name(), r.name(), r.int32()
+	p.group = r.name()
+	p.topic = r.name()
+	p.queue = r.int32()
 	return p
 }
 
 func decodeTakeMessages(b []byte) (p leasePayload, ok bool) {
 	r := reader{src: b}
 	p = r.groupQueue()
-	p.generation, p.fence, p.lease, p.attempt, p.first = r.uint32(), r.int64(), r.int64(), r.uint32(), offset.Queue(r.int64())
+	p.generation = r.uint32()
+	p.fence = r.int64()
+	p.lease = r.int64()
+	p.attempt = r.uint32()
+	p.first = offset.Queue(r.int64())
 	p.messages, p.skipped = r.entries(takenSize, TakenMax), r.entries(takenSize, PassedMax)
+
 	validLease := p.lease >= 0 && p.lease < leaseTimeMax
 	validFirst := p.first >= 0 && p.first < math.MaxInt64>>1
 	ok = r.ok() && p.fence > 0 && validLease && validFirst
+
 	first, last := int64(math.MaxInt64), int64(-1)
 	for messages := p.messages; ok && len(messages.src) > 0; {
 		at := int64(messages.uint32())
 		messages.uint32()
-		ok, last, first = at > last, at, min(first, at)
+		ok = at > last
+		last = at
+		first = min(first, at)
 	}
 	passed, end := int64(0), int64(0)
 	for stretches := p.skipped; ok && len(stretches.src) > 0; {
 		at, length := int64(stretches.uint32()), int64(stretches.uint32())
 		passed += length
-		ok, end, first = at >= end && passed <= PassedMax, at+length, min(first, at)
+		ok = at >= end && passed <= PassedMax
+		end = at + length
+		first = min(first, at)
 	}
 	return p, ok && first == 0
 }
@@ -434,7 +446,9 @@ func decodeSettleMessages(b []byte) (p leasePayload, ok bool) {
 func decodeChangeLeases(b []byte) (p leasePayload, ok bool) {
 	r := reader{src: b}
 	p = r.groupQueue()
-	p.fence, p.lease, p.uncounted = r.int64(), r.int64(), r.bool()
+	p.fence = r.int64()
+	p.lease = r.int64()
+	p.uncounted = r.bool()
 	p.messages = r.entries(deliverySize, PassedMax)
 	return p, r.ok() && p.fence >= 0 && p.lease >= 0 && p.lease < leaseTimeMax
 }

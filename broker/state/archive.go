@@ -279,7 +279,11 @@ func (t *archiveTable) restore(k, v reader) bool {
 	t.CompareAndSwap(nil, &Archive{})
 	a := t.Load()
 	if len(k.src) == 0 {
-		a.Tier, a.Created, a.OwnedSince, a.Boundary, a.End = v.tier(), offset.Index(v.uint64()), v.int64(), offset.Index(v.uint64()), offset.Physical(v.int64())
+		a.Tier = v.tier()
+		a.Created = offset.Index(v.uint64())
+		a.OwnedSince = v.int64()
+		a.Boundary = offset.Index(v.uint64())
+		a.End = offset.Physical(v.int64())
 		return v.ok()
 	}
 	iv := v.archivedInterval()

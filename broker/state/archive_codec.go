@@ -60,8 +60,13 @@ func appendArchivedInterval(dst []byte, iv *ArchivedInterval) []byte {
 func (r *reader) archivedInterval() *ArchivedInterval {
 	iv := &ArchivedInterval{}
 	iv.Upload = tier.Upload{Owner: r.uint32(), Term: r.uint64(), Boundary: offset.Index(r.uint64())}
-	iv.After, iv.Start, iv.End = offset.Index(r.uint64()), offset.Physical(r.int64()), offset.Physical(r.int64())
-	iv.FirstStoreTime, iv.LastStoreTime, iv.GroupTime, iv.IndexBytes = r.int64(), r.int64(), r.int64(), r.int64()
+	iv.After = offset.Index(r.uint64())
+	iv.Start = offset.Physical(r.int64())
+	iv.End = offset.Physical(r.int64())
+	iv.FirstStoreTime = r.int64()
+	iv.LastStoreTime = r.int64()
+	iv.GroupTime = r.int64()
+	iv.IndexBytes = r.int64()
 	copy(iv.IndexRoot[:], r.bytes(len(iv.IndexRoot)))
 	for n := r.uint8(); n > 0; n-- {
 		iv.Retentions = append(iv.Retentions, time.Duration(r.int64())*time.Millisecond)

@@ -156,7 +156,10 @@ func decodeCopySurvivor(b []byte) (c SurvivorCopy, p messagePayload, ok bool) {
 		KeyHash:   r.uint32(),
 	}
 	p, ok = decodeMessage(r.src)
-	c.Queue, c.TagsCode, c.StoreTime, c.Stored = p.key, p.tagsCode, p.storeTime, p.stored
+	c.Queue = p.key
+	c.TagsCode = p.tagsCode
+	c.StoreTime = p.storeTime
+	c.Stored = p.stored
 	p.copyHeader = b[:len(b)-len(r.src)]
 	return c, p, ok && !r.bad
 }

@@ -182,7 +182,9 @@ func (x *dedupIndex) gather(m *machine) {
 
 // restore takes the blocks in the order of their keys.
 func (x *dedupIndex) restore(k, v reader) bool {
-	topic, first, block := k.uint32(), offset.Physical(k.int64()), k.uint32()
+	topic := k.uint32()
+	first := offset.Physical(k.int64())
+	block := k.uint32()
 	began, expires := v.int64(), v.int64()
 	all := x.topics[topic]
 	if block == 0 {
@@ -200,7 +202,9 @@ func (x *dedupIndex) restore(k, v reader) bool {
 		fingerprint := v.uint64()
 		g.places.put(fingerprint, offset.Physical(v.int64()))
 	}
-	g.blocks, g.expires, x.entries = block+1, expires, x.entries+g.places.added
+	g.blocks = block + 1
+	g.expires = expires
+	x.entries += g.places.added
 	return v.ok()
 }
 
@@ -326,7 +330,9 @@ func (t *fingerprintTable) grow() {
 		t.multiplier = maphash.Comparable(maphash.MakeSeed(), 0) | 1
 	}
 	size := 2 * max(len(slots), fingerprintBatch)
-	t.slots, t.tags, t.used = make([]fingerprinted, size), make([]uint8, size), 0
+	t.slots = make([]fingerprinted, size)
+	t.tags = make([]uint8, size)
+	t.used = 0
 	for i, tag := range tags {
 		if tag != 0 {
 			t.insert(slots[i])

@@ -409,7 +409,9 @@ func (m *machine) applyNoteRetention(_ entry, payload []byte, r *raftlog.Result)
 	if retention < h.Present {
 		h = h.Replaced(h.Present, m.meta.groupTime, period)
 	}
-	h.Present, h.Period, r.Code = retention, period, OK
+	h.Present = retention
+	h.Period = period
+	r.Code = OK
 	m.putRetentionHistory(undo.BrokerGroup, h)
 }
 

@@ -250,7 +250,9 @@ func stampLight(stored []byte, name string, at offset.Queue) []byte {
 	names := strings.Split(list, ",")
 	place := slices.Index(names, name)
 	if place < 0 {
-		list, names, place = name, names[:1], 0
+		list = name
+		names = names[:1]
+		place = 0
 	}
 	offsets := strings.Repeat("-1,", place) + strconv.FormatInt(int64(at), 10) + strings.Repeat(",-1", len(names)-place-1)
 	properties := message.SetProperties(old, message.KeyValue{Name: message.PropertyMultiDispatch, Value: list},

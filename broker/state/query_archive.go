@@ -478,7 +478,10 @@ func (s *State) ExportMessages(k consumequeue.Key, ordinals offset.Range, withGr
 				return fmt.Errorf("message at %d: %w", u.Position, err)
 			}
 
-			m.Unit, m.StoreTime, m.Stored, m.KeyHashes = u, p.storeTime, p.stored, m.KeyHashes[:0]
+			m.Unit = u
+			m.StoreTime = p.storeTime
+			m.Stored = p.stored
+			m.KeyHashes = m.KeyHashes[:0]
 			for b := p.keyHashes; len(b) > 0; b = b[4:] {
 				m.KeyHashes = append(m.KeyHashes, binary.BigEndian.Uint32(b))
 			}

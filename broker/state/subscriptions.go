@@ -167,7 +167,10 @@ func AppendEndSubscription(dst []byte, group, topic string, unusedAfter int64, w
 
 func (m *machine) applyEndSubscription(_ entry, payload []byte, r *raftlog.Result) {
 	p := reader{src: payload}
-	group, topic, unusedAfter, withOffsets := string(p.name()), string(p.name()), p.int64(), p.bool()
+	group := string(p.name())
+	topic := string(p.name())
+	unusedAfter := p.int64()
+	withOffsets := p.bool()
 	r.Code = Invalid
 	if !p.ok() {
 		return

@@ -67,7 +67,9 @@ func (v *verifier) resume(compare *comparison) bool {
 	}
 	v.log.From, v.last = p.Snapshot+1, p.Snapshot
 	v.log.Report.Records, v.log.Report.SubRecords = p.Records, p.SubRecords
-	v.report.Base, v.report.Units, v.report.Images = p.Base, p.Units, p.Images
+	v.report.Base = p.Base
+	v.report.Units = p.Units
+	v.report.Images = p.Images
 	if v.Resumed != nil {
 		v.Resumed()
 	}

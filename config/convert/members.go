@@ -284,7 +284,9 @@ func (c *conversion) ofDLedger(files []*file, peers *entry) (out []member) {
 		}
 		m := member{id: id, host: host, client: clientPort, raft: address}
 		if i := slices.IndexFunc(files, func(f *file) bool { return f.value("dLegerSelfId") == id }); i >= 0 {
-			m.file, m.client, m.host = files[i], c.number(files[i], "listenPort", clientPort), cmp.Or(files[i].value("brokerIP1"), host)
+			m.file = files[i]
+			m.client = c.number(files[i], "listenPort", clientPort)
+			m.host = cmp.Or(files[i].value("brokerIP1"), host)
 		} else {
 			m.client = unusedClientPort(host, out)
 			c.remark(peers, "no file of "+id+" was given: its port for clients is taken to be "+strconv.Itoa(m.client))

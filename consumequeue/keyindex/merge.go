@@ -209,7 +209,9 @@ func (c *cursor) fill() (err error) {
 			return err
 		}
 	}
-	c.entries, c.unread, c.at = c.decoded, c.unread-count, c.at+int64(size)
+	c.entries = c.decoded
+	c.unread -= count
+	c.at += int64(size)
 	return nil
 }
 

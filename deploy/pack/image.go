@@ -155,7 +155,10 @@ func (r *release) imageOf(s stage, settings v1.Config, entries []entry) (v1.Imag
 	if err != nil {
 		return nil, err
 	}
-	config.OS, config.Architecture, config.Created, config.Config = "linux", s.arch, v1.Time{Time: r.time}, settings
+	config.OS = "linux"
+	config.Architecture = s.arch
+	config.Created = v1.Time{Time: r.time}
+	config.Config = settings
 	return mutate.ConfigFile(img, config)
 }
 

@@ -68,7 +68,9 @@ func (s Subscription) join(o Subscription) Subscription {
 	if len(s.Filters) == 0 {
 		s.Filters = o.Filters
 	}
-	s.Start, s.Unread, s.InUse = cmp.Or(s.Start, o.Start), s.Unread+o.Unread, s.InUse || o.InUse
+	s.Start = cmp.Or(s.Start, o.Start)
+	s.Unread += o.Unread
+	s.InUse = s.InUse || o.InUse
 	s.Abandoned += o.Abandoned
 	return s
 }

@@ -35,8 +35,13 @@ type GroupSummary struct {
 
 func (s GroupSummary) plus(o GroupSummary) GroupSummary {
 	union := func(a, b []string) []string { return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b)))) }
-	s.Clients, s.Topics, s.Backlog = union(s.Clients, o.Clients), union(s.Topics, o.Topics), s.Backlog.Plus(o.Backlog)
-	s.Lag, s.Retries, s.DeadLetters, s.Abandoned = s.Lag+o.Lag, s.Retries+o.Retries, s.DeadLetters+o.DeadLetters, s.Abandoned+o.Abandoned
+	s.Clients = union(s.Clients, o.Clients)
+	s.Topics = union(s.Topics, o.Topics)
+	s.Backlog = s.Backlog.Plus(o.Backlog)
+	s.Lag += o.Lag
+	s.Retries += o.Retries
+	s.DeadLetters += o.DeadLetters
+	s.Abandoned += o.Abandoned
 	s.Paused = s.Paused || o.Paused
 	if o.LastUsed.After(s.LastUsed) {
 		s.LastUsed = o.LastUsed

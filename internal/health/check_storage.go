@@ -169,7 +169,12 @@ func linearTrend(values []float64) (slope float64, span int) {
 			first = i
 		}
 		x, y := float64(i-(len(values)-1)), y-values[first] // small numbers keep their precision
-		n, sumX, sumY, sumXX, sumXY, span = n+1, sumX+x, sumY+y, sumXX+x*x, sumXY+x*y, i-first
+		n++
+		sumX += x
+		sumY += y
+		sumXX += x * x
+		sumXY += x * y
+		span = i - first
 	}
 	if span == 0 {
 		return 0, 0

@@ -48,7 +48,9 @@ func (f *Finding) add(other Finding) {
 		}
 		other.Params, other.weight = map[string]string{"group": other.Params["group"], "lag": other.Params["lag"]}, 0
 	}
-	f.Params, f.Summary, f.weight = maps.Clone(f.Params), "", f.weight+other.weight
+	f.Params = maps.Clone(f.Params)
+	f.Summary = ""
+	f.weight += other.weight
 	for name, text := range other.Params {
 		a, _ := strconv.ParseInt(f.Params[name], 10, 64) // 0 for a name
 		b, _ := strconv.ParseInt(text, 10, 64)

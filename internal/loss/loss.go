@@ -129,7 +129,9 @@ func (r Report) Messages() int64 { return r.Unread + r.Pending + r.History }
 
 // Add adds the report of another broker group to r.
 func (r *Report) Add(other Report) {
-	r.Unread, r.Pending, r.History = r.Unread+other.Unread, r.Pending+other.Pending, r.History+other.History
+	r.Unread += other.Unread
+	r.Pending += other.Pending
+	r.History += other.History
 	r.More, r.Incomplete = max(r.More, other.More), r.Incomplete || other.Incomplete
 	for _, item := range other.Items {
 		same := func(i Item) bool {

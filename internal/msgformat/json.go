@@ -101,7 +101,9 @@ func fieldsOf(value []byte) (fields []field, isObject bool) {
 		return nil, false
 	}
 	var name []byte
-	begin, depth, quoted := 1, 0, false
+	begin := 1
+	depth := 0
+	quoted := false
 	for i := 0; i < len(value); i++ {
 		switch c := value[i]; {
 		case quoted && c == '\\':

@@ -147,7 +147,10 @@ func (r *Restore) selectPoint(ctx context.Context) error {
 
 // checkPoint returns nil if the selected point can be restored, as far as its listing tells.
 func (r *Restore) checkPoint() error {
-	h, l, m, chain := r.point.history, r.point.listing, r.point.manifest, r.point.chain
+	h := r.point.history
+	l := r.point.listing
+	m := r.point.manifest
+	chain := r.point.chain
 	switch {
 	case m.Level > state.Level():
 		return fmt.Errorf("the broker group was at feature level %d, but this binary supports only %d: use raftmq %s or a newer one", m.Level, state.Level(), m.Version)

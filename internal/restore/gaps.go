@@ -83,7 +83,9 @@ func (r *Restore) fallBack(ctx context.Context, gaps []gap, retained, last offse
 			} else if err != nil {
 				return err
 			}
-			r.point.manifest, r.point.chain, r.point.isFallback = m, chain, true
+			r.point.manifest = m
+			r.point.chain = chain
+			r.point.isFallback = true
 			return errFallBack
 		}
 	}
@@ -143,7 +145,9 @@ func (g gap) appendSkips(dst []byte) (_ []byte, count int) {
 }
 
 func describeGaps(archive tier.Archive, gaps []gap) string {
-	first, last, objects := gaps[0], gaps[len(gaps)-1], 0
+	first := gaps[0]
+	last := gaps[len(gaps)-1]
+	objects := 0
 	for _, g := range gaps {
 		objects += len(g.missing)
 	}

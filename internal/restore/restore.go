@@ -147,7 +147,9 @@ func blame(name string, err error) error {
 
 // finish ends the restored log, which has led to the state replay, and takes its archive over.
 func (r *Restore) finish(ctx context.Context, member *raftlog.Restorer, replay *state.Replay, gaps []gap) (*Result, error) {
-	o, snapshot, archive := r.opts, r.point.manifest.Snapshot, replay.Archive()
+	o := r.opts
+	snapshot := r.point.manifest.Snapshot
+	archive := replay.Archive()
 	result := &Result{
 		Archive:     archive.Name,
 		Lineage:     member.Lineage(),

@@ -43,7 +43,9 @@ type entry struct {
 }
 
 func (c *cache) init(capacity int64, start func(*entry)) {
-	c.capacity, c.start, c.entries = capacity, start, map[address]*entry{}
+	c.capacity = capacity
+	c.start = start
+	c.entries = map[address]*entry{}
 }
 
 // close makes all further reads fail with why.
@@ -133,7 +135,10 @@ func (c *cache) complete(e *entry, p *page, err error) {
 	if e.readAhead {
 		c.aheadBytes += bytes - e.bytes
 	}
-	e.page, e.err, e.bytes, e.completed = p, err, bytes, time.Now()
+	e.page = p
+	e.err = err
+	e.bytes = bytes
+	e.completed = time.Now()
 	close(e.done)
 	c.fetching--
 	c.bytes += bytes

@@ -26,7 +26,9 @@ func (v View) ReadAhead(k consumequeue.Key, from offset.Queue, wanted func(tagsC
 
 	// Pages are fetched twice as far ahead as blocks, so that each block is known when its turn comes.
 	window := min(readAheadBytes, v.reader.cache.capacity/8)
-	bytes, blocks, pageBytes := window, readAheadBlocks, 2*window
+	bytes := window
+	blocks := readAheadBlocks
+	pageBytes := 2 * window
 	var pagesEnd offset.Queue
 	v.ahead = func(row []int64) bool {
 		return pagesEnd > 0 && queueKeyOf(row) == k && offset.Queue(row[messageOrdinal]) < pagesEnd

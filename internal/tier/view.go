@@ -201,7 +201,9 @@ func (v View) findInterval(k consumequeue.Key, ordinal offset.Queue, low int) (i
 		case err != nil:
 			return 0, Queue{}, err
 		case ordinal < q.First:
-			high, gap, damage = i, q.First, nil
+			high = i
+			gap = q.First
+			damage = nil
 		case ordinal >= q.Next:
 			low, detours = i+1, nil
 		default:

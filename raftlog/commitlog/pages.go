@@ -44,7 +44,10 @@ func (l *Log) findInPage(pos offset.Physical) (f found, ok bool) {
 		return found{}, false
 	}
 	seg.acquire()
-	pages, records, end, removals := seg.pages, seg.asleep, seg.size, l.removals
+	pages := seg.pages
+	records := seg.asleep
+	end := seg.size
+	removals := l.removals
 	l.mu.RUnlock()
 
 	within := uint32(pos - seg.first.position)

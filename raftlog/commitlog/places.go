@@ -57,7 +57,9 @@ func withPlaces[T any](l *Log, find func() (T, error)) (T, error) {
 // wake returns where the records of seg begin, and keeps that in memory.
 func (l *Log) wake(seg *segment) ([]uint32, error) {
 	l.mu.RLock()
-	offsets, end, removals := seg.offsets, seg.end(), l.removals
+	offsets := seg.offsets
+	end := seg.end()
+	removals := l.removals
 	l.mu.RUnlock()
 	if offsets != nil {
 		return offsets, nil

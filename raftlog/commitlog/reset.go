@@ -116,7 +116,9 @@ func (l *Log) reset(target place, spare *spare) error {
 	for _, old := range l.segments {
 		old.release()
 	}
-	l.segments, l.w.active, l.awake = []*segment{seg}, seg, nil
+	l.segments = []*segment{seg}
+	l.w.active = seg
+	l.awake = nil
 	l.first, l.flushed, l.next = target, target, target
 	l.committed = min(l.committed, target.index-1)
 	l.cache = tailCache{limit: l.opts.TailCacheBytes}
@@ -147,8 +149,12 @@ func (l *Log) undoReset(aside string, full error) error {
 
 // begin is the state of a log that is empty at a place.
 func (s *sideState) begin(at place) {
-	s.first, s.mark, s.lastSegment = at, at.position, at.position
-	s.intent, s.target, s.reach = intentNone, place{}, 0
+	s.first = at
+	s.mark = at.position
+	s.lastSegment = at.position
+	s.intent = intentNone
+	s.target = place{}
+	s.reach = 0
 }
 
 // resetFiles moves all segments to aside and makes spare, a preallocated file, the only one, which begins at h.first.

@@ -110,7 +110,10 @@ func (s *Share) Measure(free func() (int64, error)) (r Report, err error) {
 		logs[i] = l
 		r.Freeing += l.Removable
 		if share == s {
-			r.Oldest, r.First, r.End, r.Preallocated = l.Oldest, l.First, l.End, l.Preallocated
+			r.Oldest = l.Oldest
+			r.First = l.First
+			r.End = l.End
+			r.Preallocated = l.Preallocated
 			continue
 		}
 		r.Promised += l.SetAside
@@ -136,7 +139,9 @@ func (a *account) noteDeletions(shares []*Share, logs []Log, free int64) int64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if now := time.Now(); a.unreleased == 0 || now.After(a.releasedBy) {
-		a.unreleased, a.deletedLate, a.releasedBy = min(a.unreleased, a.deletedLate), 0, now.Add(freeingTime)
+		a.unreleased = min(a.unreleased, a.deletedLate)
+		a.deletedLate = 0
+		a.releasedBy = now.Add(freeingTime)
 	}
 	capacity, deleted := free, int64(0)
 	for i, l := range logs {

@@ -63,7 +63,10 @@ func (g *GroupInstances) Add(more GroupInstances) {
 			i, g.Skips = len(g.Skips), append(g.Skips, Skips{Topic: s.Topic, Light: s.Light})
 		}
 		sum := &g.Skips[i]
-		sum.Count, sum.By, sum.For, sum.Queues = sum.Count+s.Count, union(sum.By, s.By), union(sum.For, s.For), append(sum.Queues, s.Queues...)
+		sum.Count += s.Count
+		sum.By = union(sum.By, s.By)
+		sum.For = union(sum.For, s.For)
+		sum.Queues = append(sum.Queues, s.Queues...)
 		if s.Last.After(sum.Last) {
 			sum.Last = s.Last
 		}

@@ -15,7 +15,7 @@ var bucketBackupMutants = []mutant{
 	},
 	{
 		name: "backup-skips-failed-chunk", what: "the backup continues after a chunk that was not uploaded",
-		file: "broker/internal/continuous/round.go", is: "if err == nil {\n\t\tw.uploaded,", becomes: "if c.Last > 0 {\n\t\tw.uploaded,",
+		file: "broker/internal/continuous/round.go", is: "if err == nil {\n\t\tw.uploaded =", becomes: "if c.Last > 0 {\n\t\tw.uploaded =",
 		pkg: "test/tier", test: "TestRestoreBeforeTheFirstInterval",
 	},
 	{

@@ -45,7 +45,7 @@ var resizeMutants = []mutant{
 	},
 	{
 		name: "resize-removes-read-queues", what: "scheduled messages are dropped in a broker group that a resize has left",
-		file: "broker/internal/catalogserver/placement.go", is: "max(t.Queues(), q.Read, q.Write), q.Write", becomes: "q.Write, q.Write",
+		file: "broker/internal/catalogserver/placement.go", is: "max(t.Queues(), q.Read, q.Write)", becomes: "q.Write",
 		pkg: catalogTests, test: "TestAResizeWaitsForWhatIsReleasedMeanwhile",
 	},
 	{

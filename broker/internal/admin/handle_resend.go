@@ -34,6 +34,7 @@ func (a *resendAudit) record(r *rpc.Request) error {
 	if group == "" || !decoded || hasInvalidTopic {
 		return rpc.Refuse(rpc.ErrBadParameter, "the request needs a consumer group, and a valid summary of at most %d bytes", summaryBytesMax)
 	}
+
 	action, _ := r.Ext.Get(client.FieldAction)
 	c := events.Change{
 		Request: "RESEND_DEAD_LETTERS",
@@ -44,12 +45,15 @@ func (a *resendAudit) record(r *rpc.Request) error {
 	}
 	switch {
 	case s.ID != "":
-		c.Request, c.On, c.With = "REDELIVER_MESSAGE", "Topic:"+s.Topic+" "+c.On, "id="+s.ID
+		c.Request = "REDELIVER_MESSAGE"
+		c.On = "Topic:" + s.Topic + " " + c.On
+		c.With = "id=" + s.ID
 	case s.ToTopic:
 		c.With = fmt.Sprintf("count=%d to=topic", s.Count)
 	default:
 		c.With = fmt.Sprintf("count=%d to=group", s.Count)
 	}
+
 	a.Events.RecordChange(c)
 	r.Succeed(nil, nil)
 	return nil

@@ -304,7 +304,10 @@ func (a *Archiver) Status() Status {
 		s.State = StateReadOnly
 	}
 
-	s.Archive, s.Owner, s.Intervals, s.Bytes = string(archive.Name), archive.Owner, len(archive.Intervals), archive.Bytes
+	s.Archive = string(archive.Name)
+	s.Owner = archive.Owner
+	s.Intervals = len(archive.Intervals)
+	s.Bytes = archive.Bytes
 	s.Damaged, s.FirstDamaged = a.damage.summary(archive)
 	if len(archive.Intervals) > 0 {
 		s.Oldest = time.UnixMilli(archive.Intervals[0].FirstStoreTime)

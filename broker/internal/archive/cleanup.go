@@ -79,7 +79,9 @@ func (c *cleaner) round(ctx context.Context, sweep bool) {
 		return
 	}
 	if archive.Tier != c.tier {
-		c.tier, c.witnesses, c.nextSweep = archive.Tier, map[state.ClassRef]witness{}, time.Now().Add(c.resweepInterval())
+		c.tier = archive.Tier
+		c.witnesses = map[state.ClassRef]witness{}
+		c.nextSweep = time.Now().Add(c.resweepInterval())
 		sweep, c.isCurrent = sweep || c.isNewOwner(archive), false
 	}
 	if sweep {

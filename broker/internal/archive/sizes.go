@@ -73,7 +73,9 @@ func (a *Archiver) BytesByTopic(ctx context.Context) (bytes map[string]int64, co
 }
 
 func (s *sizeTable) reset(archive *state.Archive) {
-	s.archive, s.counted, s.bytes = "", map[offset.Index]countedInterval{}, map[uint32]int64{}
+	s.archive = ""
+	s.counted = map[offset.Index]countedInterval{}
+	s.bytes = map[uint32]int64{}
 	if archive != nil {
 		s.archive = archive.Name
 	}

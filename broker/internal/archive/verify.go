@@ -53,7 +53,9 @@ func (a *Archiver) Verify(ctx context.Context, c Check) (Report, error) {
 	if err != nil {
 		return Report{}, err
 	}
-	after, through, name := offset.Index(0), archive.Boundary, archive.Name
+	after := offset.Index(0)
+	through := archive.Boundary
+	name := archive.Name
 	if c.Cursor != "" {
 		if _, err := fmt.Sscanf(c.Cursor, cursorFormat, &after, &through, &name); err != nil || name != archive.Name {
 			return Report{}, refusef("cursor %q does not belong to archive %s", c.Cursor, archive.Name)
@@ -133,7 +135,9 @@ func (a *Archiver) checkInterval(ctx context.Context, archive tier.Archive, iv *
 		r.Repairing += len(found)
 	}
 	maps.Copy(r.Damaged, found)
-	r.Intervals, r.Bytes, r.Reached = r.Intervals+1, r.Bytes+objectBytes(iv), time.UnixMilli(iv.LastStoreTime)
+	r.Intervals++
+	r.Bytes += objectBytes(iv)
+	r.Reached = time.UnixMilli(iv.LastStoreTime)
 	return nil
 }
 

@@ -48,7 +48,9 @@ func (v *View) Holders() (h Holders, err error) {
 				h.All = append(h.All, Holder{Unread: Unread{Group: s.group, Topic: t.Name, Kind: s.kind, Position: at}})
 			}
 			one := &h.All[place]
-			one.Position, one.Messages, one.Bytes = min(one.Position, at), one.Messages+s.messages, one.Bytes+s.messages*size
+			one.Position = min(one.Position, at)
+			one.Messages += s.messages
+			one.Bytes += s.messages * size
 		}
 	}
 

@@ -108,7 +108,9 @@ func (l *lightScan) walk(q light.Queue, c light.Consumer, visit func(group strin
 func (l *lightScan) add(group string, queue int32, stored offset.Queue) {
 	s := &l.found[queue]
 	if s.messages == 0 || stored < s.first {
-		s.group, s.queue, s.first = group, queue, stored
+		s.group = group
+		s.queue = queue
+		s.first = stored
 	}
 	s.messages++
 }

@@ -57,5 +57,8 @@ func (m *measured[T]) last() (T, offset.Index) {
 }
 
 func (m *measured[T]) setLocked(value T, applied offset.Index, began time.Time) {
-	m.value, m.applied, m.until, m.renewing = value, applied, time.Now().Add(reuseFactor*time.Since(began)), false
+	m.value = value
+	m.applied = applied
+	m.until = time.Now().Add(reuseFactor * time.Since(began))
+	m.renewing = false
 }

@@ -62,7 +62,10 @@ func (v *View) Subscriptions(group string) (all []admin.Subscription) {
 			continue
 		}
 		if live, isLive := usage[topic]; isLive {
-			rec.Status, rec.Broadcast, rec.Filters, rec.LastUsed = live.Status, live.Broadcast, live.Filters, 0
+			rec.Status = live.Status
+			rec.Broadcast = live.Broadcast
+			rec.Filters = live.Filters
+			rec.LastUsed = 0
 		} else if rec.Status == subscription.Active { // the leader has yet to note that its consumers have left
 			rec.Status, rec.LastUsed = subscription.Idle, max(v.state.WallTime(), time.Now().UnixMilli())
 		}

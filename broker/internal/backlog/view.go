@@ -104,7 +104,9 @@ func (v *View) firstUnread(queues iter.Seq2[*state.Topic, []span], end offset.Ph
 			return Unread{}, false, err
 		}
 		if ok && at < end {
-			u, found, end = Unread{Group: s.group, Topic: t.Name, Kind: s.kind, Position: at}, true, at
+			u = Unread{Group: s.group, Topic: t.Name, Kind: s.kind, Position: at}
+			found = true
+			end = at
 		}
 	}
 	if found {

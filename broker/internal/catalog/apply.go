@@ -45,7 +45,9 @@ func (s *session) apply(from state.CatalogPosition, fetched *catalogserver.Respo
 	u.usedSinceDeletion, u.groupUsedSince = s.usedSinceDeletion(search, u.fetched, fetched.Now), s.groupUsedSince(search, fetched.Now)
 	if fetched.Replace { // the first entry may empty the copy
 		u.held = catalogserver.Index(s.deps.State.CatalogCopy().Records("")).Get
-		from.Epoch, from.Lineage, from.Revision = to.Epoch, to.Lineage, 0
+		from.Epoch = to.Epoch
+		from.Lineage = to.Lineage
+		from.Revision = 0
 	}
 
 	rest := u.differences(fetched)

@@ -32,7 +32,9 @@ func topicRecord(brokerGroup string, t state.Topic) *state.CatalogRecord {
 	for name, value := range t.Attributes {
 		attributes[validText(name)] = validText(value)
 	}
-	t.ID, t.FilterType, t.Attributes = 0, validText(t.FilterType), attributes
+	t.ID = 0
+	t.FilterType = validText(t.FilterType)
+	t.Attributes = attributes
 	value, _ := json.Marshal(t) // strings, numbers and a map of strings always encode
 	return &state.CatalogRecord{CatalogKey: topicKey(brokerGroup, t.Name), Value: string(value)}
 }

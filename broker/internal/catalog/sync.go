@@ -24,7 +24,9 @@ const (
 // signed adds to req who sends it.
 func (s *session) signed(req *catalogserver.Request) *catalogserver.Request {
 	held := s.deps.State.CatalogCopy()
-	req.Group, req.Lineage, req.Detached = s.deps.Config.Name, s.deps.Node.Lineage(), s.isDetached()
+	req.Group = s.deps.Config.Name
+	req.Lineage = s.deps.Node.Lineage()
+	req.Detached = s.isDetached()
 	req.Cluster, req.CatalogLineage = catalogserver.ClusterIn(held).ID, catalogserver.LineageIn(held, s.deps.Group)
 	req.Branch, req.Target = catalogserver.HistoryIn(held, req.Epoch).Head().ID, held.Get(catalogserver.TargetKey)
 	req.Full, req.Partial = s.hasIdentity(), held.Get(catalogserver.OwnerKey) == nil

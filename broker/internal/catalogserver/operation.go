@@ -79,7 +79,9 @@ func (s placements) newestPlacement(topic string) (fixed string, resize *placeme
 	for _, rec := range s.topicRecords(topic) {
 		attributes := decodeTopic(rec).Attributes
 		if version, layout := topicattr.SplitLayout(attributes[topicattr.AttributeLayout]); version > newest {
-			newest, fixed, resize = version, layout, nil
+			newest = version
+			fixed = layout
+			resize = nil
 			_ = json.Unmarshal([]byte(attributes[topicattr.AttributeResize]), &resize) // "" leaves it nil
 		}
 	}
@@ -333,7 +335,11 @@ func (s placements) tidy(subject placement.Subject, lineage string) []*state.Cat
 	isStale := op.InProgress() && op.Lineage != lineage
 	switch _, resize := s.newestPlacement(subject.Topic); {
 	case resize != nil && isStale && op.To.String() == resize.To.String(): // it keeps its time limit, but no consent
-		op.ID, op.Lineage, op.Begun, op.Skip, op.Wait = rand.Text(), lineage, true, nil, placement.Wait{}
+		op.ID = rand.Text()
+		op.Lineage = lineage
+		op.Begun = true
+		op.Skip = nil
+		op.Wait = placement.Wait{}
 	case resize != nil && (isStale || !op.InProgress()):
 		op = orphan(subject.Topic, resize)
 		op.Lineage = lineage

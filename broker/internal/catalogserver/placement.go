@@ -30,7 +30,9 @@ func invalid(format string, args ...any) error { return &Error{Invalid, fmt.Spri
 // Apply returns the topic t of a broker group after the change. Read queues never shrink.
 func (p *Placement) Apply(group string, t state.Topic) state.Topic {
 	q := p.Groups[group]
-	t.ID, t.ReadQueues, t.WriteQueues = 0, max(t.Queues(), q.Read, q.Write), q.Write
+	t.ID = 0
+	t.ReadQueues = max(t.Queues(), q.Read, q.Write)
+	t.WriteQueues = q.Write
 	attributes := topicattr.With(t.Attributes, topicattr.AttributeUnplaced, "")
 	if kind := topicattr.KindOf(t.Name, t.Order, attributes); p.hashed && p.Selector != nil {
 		attributes = topicattr.With(attributes, topicattr.AttributeSelector, string(*p.Selector))
@@ -114,14 +116,18 @@ func (s placements) checkTopicUpdate(rec *state.CatalogRecord) error {
 	if err := s.checkStaticTopic(rec); err != nil {
 		return err
 	}
+
 	old := s.state.Catalog().Get(rec.CatalogKey)
-	before, after, kind := decodeTopic(old), decodeTopic(rec), describe(rec).Kind
+	before := decodeTopic(old)
+	after := decodeTopic(rec)
+	kind := describe(rec).Kind
 	if old != nil && !topicattr.SamePlacement(before.Attributes, after.Attributes) {
 		return ErrPlacementChanged
 	}
 	if old != nil && before.WriteQueues == after.WriteQueues {
 		return nil
 	}
+
 	for group, other := range s.topicRecords(rec.Name) {
 		theirs := describe(other)
 		frozen := theirs.Kind.Is(topicattr.Compacted) && (theirs.Layout != "" || theirs.Selector != topicattr.Jump)

@@ -88,7 +88,9 @@ func (c *collection) result(h *Holder, own *offer) (*offer, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.answered == nil {
-		c.began, c.answered, c.newest = time.Now(), map[string]bool{own.group: true}, cmp.Or(c.newest, own)
+		c.began = time.Now()
+		c.answered = map[string]bool{own.group: true}
+		c.newest = cmp.Or(c.newest, own)
 		c.cluster, c.detached = cmp.Or(ClusterIn(c.newest).ID, h.Cluster), h.Offer.Detached
 	}
 	missing, waited := c.missingLocked(h), time.Since(c.began)
@@ -173,7 +175,10 @@ func (s *Server) Resume(h Holder) (*Response, error) {
 
 // seed returns the first records of the catalog that continues base, and its revision.
 func seed(h *Holder, base *offer, epoch string) (_ []*state.CatalogRecord, revision uint64) {
-	req, records, history, cluster := h.Offer, maps.Clone(base.Records), base.History, ClusterIn(base)
+	req := h.Offer
+	records := maps.Clone(base.Records)
+	history := base.History
+	cluster := ClusterIn(base)
 	var added []*state.CatalogRecord
 	if base.revision == 0 {
 		records, history = Records{}, HistoryIn(Records{}, epoch)

@@ -207,7 +207,9 @@ func (s *Server) changesAfter(revision uint64, req *Request) *Response {
 	if resp.Complete && full {
 		resp.Records = append(resp.Records, ownerRecord(req.Group))
 	}
-	resp.Epoch, resp.Revision, resp.Now = p.Epoch, p.Revision, time.Now().UnixMicro()
+	resp.Epoch = p.Epoch
+	resp.Revision = p.Revision
+	resp.Now = time.Now().UnixMicro()
 	seen, copied := map[state.CatalogKey]bool{}, s.copiedBy(req)
 	for _, rec := range slices.Backward(changes) {
 		if copied(rec) && !seen[rec.CatalogKey] {

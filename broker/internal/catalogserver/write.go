@@ -197,6 +197,8 @@ func (s *Server) Found(records []*state.CatalogRecord) (epoch string, err error)
 	s.writing <- struct{}{}
 	defer func() { <-s.writing }()
 	p := s.state.Catalog().Position()
-	p.Epoch, p.Lineage, p.Revision = rand.Text(), s.node.Lineage(), 0
+	p.Epoch = rand.Text()
+	p.Lineage = s.node.Lineage()
+	p.Revision = 0
 	return p.Epoch, s.store(p, append(slices.Clip(records), membership(s.group)))
 }

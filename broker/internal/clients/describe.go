@@ -63,7 +63,9 @@ func retainedSkips(s *state.State, broker string, k instances.Key, skips instanc
 		held = s.LightRange(k.Topic)
 	} else {
 		queue := consumequeue.Key{Topic: t.ID, Queue: k.Queue}
-		held, skips.First, skips.Last = s.Range(queue), s.Translate(queue, skips.First), s.Translate(queue, skips.Last)
+		held = s.Range(queue)
+		skips.First = s.Translate(queue, skips.First)
+		skips.Last = s.Translate(queue, skips.Last)
 	}
 	if skips.Last < held.Min {
 		return nil

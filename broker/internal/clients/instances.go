@@ -207,7 +207,9 @@ func (c Consumers) Puller(group, topic string, from Origin, version int64) Pulle
 			if ch.IsRemote() && own.Filter.Expression != nil && len(p.Variants) == 1 {
 				known = max(known, p.Version) // members of release 0.7 report only the consumer group's version
 			}
-			p.Known, p.Subscription, p.Version = true, own, known
+			p.Known = true
+			p.Subscription = own
+			p.Version = known
 			return p
 		}
 	}

@@ -61,8 +61,10 @@ func (c *Registry) Report(conn uint64) *remoting.Command {
 	if ch.IsFull {
 		req.Ext = append(req.Ext, protocol.Field{Key: protocol.FieldFull, Value: "true"})
 	}
-	req.Ext, req.Body, req.Language, req.Version = rpc.WithUser(rpc.WithClient(req.Ext, ch.Conn.RemoteAddr()), ch.Account),
-		data.Encode(), ch.Language, max(math.MinInt16, min(ch.Version, math.MaxInt16))
+	req.Ext = rpc.WithUser(rpc.WithClient(req.Ext, ch.Conn.RemoteAddr()), ch.Account)
+	req.Body = data.Encode()
+	req.Language = ch.Language
+	req.Version = max(math.MinInt16, min(ch.Version, math.MaxInt16))
 	return req
 }
 
@@ -201,7 +203,9 @@ func (c *table) consumeRemoteLocked(ch Client, d *protocol.ConsumerData) (change
 	c.groupsLocked(ch.Conn.ID()).consumers.add(g.name)
 	c.dropLostLocked(g, ch.ClientID)
 	if len(d.SubscriptionDataSet) > 0 && (!g.described || g.isOnly(ch.ClientID) || maxSubVersion(d.SubscriptionDataSet) > g.maxSubVersion()) {
-		g.consumeType, g.messageModel, g.fromWhere = d.ConsumeType, d.MessageModel, d.ConsumeFromWhere
+		g.consumeType = d.ConsumeType
+		g.messageModel = d.MessageModel
+		g.fromWhere = d.ConsumeFromWhere
 		changed, _ = g.describe(d, true)
 	} else if len(d.Own) > 0 {
 		changed, _ = g.describe(&protocol.ConsumerData{SubscriptionDataSet: d.Own}, false)

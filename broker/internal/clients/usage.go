@@ -29,7 +29,10 @@ func (u Usage) Add(c *protocol.ConsumerData) {
 	for i := range c.SubscriptionDataSet {
 		s := &c.SubscriptionDataSet[i]
 		rec, known := u[s.Topic]
-		rec.Group, rec.Topic, rec.Status, rec.Polls = c.GroupName, s.Topic, subscription.Active, c.ConsumeType == "CONSUME_ACTIVELY"
+		rec.Group = c.GroupName
+		rec.Topic = s.Topic
+		rec.Status = subscription.Active
+		rec.Polls = c.ConsumeType == "CONSUME_ACTIVELY"
 		rec.Broadcast = c.MessageModel == ModelBroadcasting && (rec.Broadcast || !known)
 		f := FilterOf(s)
 		at, found := slices.BinarySearchFunc(rec.Filters, f, func(a subscription.Use, b subscription.Filter) int {

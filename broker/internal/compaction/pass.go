@@ -44,7 +44,9 @@ func (c *Compactor) PassCosts(boundaries []state.Boundary) (copyBytes, snapshotG
 	known, began := c.sizes, time.Now()
 	c.sizes = map[uncompacted]int64{}
 	for i, b := range boundaries {
-		part, keys, ranges := uncompacted{end: b.End}, int64(0), map[consumequeue.Key]offset.Range{}
+		part := uncompacted{end: b.End}
+		keys := int64(0)
+		ranges := map[consumequeue.Key]offset.Range{}
 		for k, end := range table.Backlog(b.End) {
 			if count := int64(end - next[k]); count > 0 {
 				ranges[k], next[k] = offset.Range{Min: next[k], Max: end}, end

@@ -185,7 +185,9 @@ func (w *writer) putChunk(ctx context.Context, through offset.Index) error {
 		return last, err
 	})
 	if err == nil {
-		w.uploaded, w.uploadedEnd, w.starts = c.Last, end, false
+		w.uploaded = c.Last
+		w.uploadedEnd = end
+		w.starts = false
 	}
 	return err
 }
@@ -201,7 +203,9 @@ func (w *writer) putManifest(ctx context.Context, m *backup.Manifest) error {
 			return err
 		}
 	}
-	m.Level, m.Version, m.NameServers = w.deps.State.FeatureLevel(), release.Version(), w.deps.NameServers()
+	m.Level = w.deps.State.FeatureLevel()
+	m.Version = release.Version()
+	m.NameServers = w.deps.NameServers()
 	m.Members = map[string]string{}
 	for _, member := range w.deps.Node.Status().Members {
 		m.Members[member.ID.Name()] = member.Address

@@ -37,7 +37,10 @@ func (c *TopicCounter) Count() map[string]int64 {
 
 	bounds := p.State.Range(k)
 	rest := p.State.WaitCount(p.Kind, bounds.Max)
-	counts, topics, reads, bytes := map[string]int64{}, map[offset.Queue]string{}, 0, 0
+	counts := map[string]int64{}
+	topics := map[offset.Queue]string{}
+	reads := 0
+	bytes := 0
 	local := p.State.LocalRange(k).Min // a scrape must not fetch from the object store
 	for _, at := range p.State.OpenWaits(nil, p.Kind, bounds.Min, bounds.Max, topicsKnownMax) {
 		topic, known := before[at]
@@ -47,7 +50,9 @@ func (c *TopicCounter) Count() map[string]int64 {
 			if t := p.State.Topic(name); t != nil {
 				topic = t.Name
 			}
-			known, reads, bytes = true, reads+1, bytes+len(m.Body)
+			known = true
+			reads++
+			bytes += len(m.Body)
 		}
 		if known {
 			topics[at] = topic

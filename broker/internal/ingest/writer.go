@@ -56,7 +56,9 @@ func (r *Record) Count() int {
 // call.
 func (r *Record) Message(i int) *message.Message {
 	if r.Batch != nil {
-		r.Msg.Flag, r.Msg.Properties, r.Msg.Body = r.Batch[i].Flag, r.Batch[i].Properties, r.Batch[i].Body
+		r.Msg.Flag = r.Batch[i].Flag
+		r.Msg.Properties = r.Batch[i].Properties
+		r.Msg.Body = r.Batch[i].Body
 	}
 	return &r.Msg
 }

@@ -136,7 +136,10 @@ func (m *Manager) Change(r *rpc.Request, resolve Resolver) error {
 	}
 
 	var commands []byte
-	p, lasts, token, count := target.popped(), Duration(h.InvisibleTime), int64(0), 1
+	p := target.popped()
+	lasts := Duration(h.InvisibleTime)
+	token := int64(0)
+	count := 1
 	switch {
 	case h.Renew:
 	case h.NextPopTime == 0:

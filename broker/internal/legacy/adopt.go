@@ -75,7 +75,9 @@ func (t *Term) inventory(ctx context.Context, req *admin.AdoptRequest) (any, err
 		}
 	}
 	inv, p := inventoryOf(t.Tables(), req.Skip, t.Secret), t.State.CatalogCopy().Position()
-	inv.CatalogGroup, inv.Epoch, inv.Revision = t.CatalogGroup, p.Epoch, p.Revision
+	inv.CatalogGroup = t.CatalogGroup
+	inv.Epoch = p.Epoch
+	inv.Revision = p.Revision
 	if t.Server != nil {
 		inv.Epoch, inv.Revision = t.Server.Epoch(), t.State.Catalog().Position().Revision
 	} else if t.IsForeign() {

@@ -146,8 +146,12 @@ func (b *batch) propose() {
 	count := 0
 	for i := range b.parts {
 		one, take := &b.parts[i], &b.parts[i].take
-		take.Fence, take.Lease, take.Followed = b.fence, lease.Duration(b.poll.header.InvisibleTime), len(one.behind) > 0
-		commands, one.result, count = light.AppendTake(commands, take), count, count+1
+		take.Fence = b.fence
+		take.Lease = lease.Duration(b.poll.header.InvisibleTime)
+		take.Followed = len(one.behind) > 0
+		commands = light.AppendTake(commands, take)
+		one.result = count
+		count++
 		if take.Followed {
 			commands, count = light.AppendRenewal(commands, &light.Renewal{
 				Queue:    take.Queue,
@@ -262,7 +266,9 @@ func appendLiteMessage(dst []byte, from state.LightMessage, liteTopic string, ea
 	if err != nil {
 		return append(dst, from.Stored...) // the client reports the error
 	}
-	m.QueueID, m.QueueOffset, m.ReconsumeTimes = 0, from.Offset, m.ReconsumeTimes+earlier
+	m.QueueID = 0
+	m.QueueOffset = from.Offset
+	m.ReconsumeTimes += earlier
 	if named, _ := message.Property(m.Properties, message.PropertyLiteTopic); named != liteTopic { // it was sent with the name of the light queue
 		lease.SetProperty(&m, message.PropertyLiteTopic, liteTopic)
 	}

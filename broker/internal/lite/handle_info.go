@@ -114,10 +114,13 @@ func (h infoHandler) liteTopic(r *rpc.Request) error {
 	if err = cmp.Or(err, checkName(header.LiteTopic)); err != nil {
 		return err
 	}
+
 	info := protocol.LiteTopicInfo{ParentTopic: t.Name, LiteTopic: header.LiteTopic}
 	if q, exists := h.State.Light().Queue(topicattr.LiteQueue(t.Name, header.LiteTopic)); exists && q.Parent == t.ID {
 		offsets := h.State.LightRange(q.Name)
-		info.IsHere, info.Offsets.MinOffset, info.Offsets.MaxOffset = true, int64(offsets.Min), int64(offsets.Max)
+		info.IsHere = true
+		info.Offsets.MinOffset = int64(offsets.Min)
+		info.Offsets.MaxOffset = int64(offsets.Max)
 		if info.Offsets.LastUpdateTimestamp, err = storeTime(r.Messages(h.State), q.Name, offsets.Max-1, 0); err != nil {
 			return err
 		}
@@ -131,6 +134,7 @@ func (h infoHandler) liteTopic(r *rpc.Request) error {
 			info.Subscribers = append(info.Subscribers, protocol.LiteSubscriber{ClientID: id, Group: g.Name})
 		}
 	}
+
 	return r.SucceedWith(info)
 }
 

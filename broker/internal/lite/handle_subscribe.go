@@ -246,7 +246,9 @@ func (s *subscription) plan() *litesub.Change {
 // resets returns the changes of offsets that go with c: those of the offset option, or else those that the consumer
 // group's attributes ask for.
 func (s *subscription) resets(messages state.MessageReader, c *litesub.Change) (all []light.Commit, err error) {
-	st, names, option := s.handler.State, s.LiteTopics, s.OffsetOption
+	st := s.handler.State
+	names := s.LiteTopics
+	option := s.OffsetOption
 	if option == nil {
 		names, option = s.rewound(c), &protocol.LiteOffsetOption{
 			Type:  protocol.LiteOffsetPolicy,

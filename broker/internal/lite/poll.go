@@ -60,7 +60,11 @@ func (p *poll) enter(ix *index) (serveNow bool, err error) {
 	}
 	s := g.session(p.header.ClientID)
 	earlier := s.polls[p.attempt]
-	p.ix, p.group, p.session, s.polls[p.attempt], s.lastPoll = ix, g, s, p, ix.Now()
+	p.ix = ix
+	p.group = g
+	p.session = s
+	s.polls[p.attempt] = p
+	s.lastPoll = ix.Now()
 	if earlier == nil {
 		return true, nil
 	}

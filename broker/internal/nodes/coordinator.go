@@ -189,7 +189,9 @@ func (c *coordinator) observe() *layout.Observed {
 		Retired:  map[string]bool{},
 		Complete: time.Since(c.began) > layout.DownAfter,
 	}
-	o.Node, o.AccessControl, o.Floating = c.Config.Node, c.AccessControl(), c.Config.FloatingAddress.IsValid()
+	o.Node = c.Config.Node
+	o.AccessControl = c.AccessControl()
+	o.Floating = c.Config.FloatingAddress.IsValid()
 	o.Heard, o.Reconciles = time.Since(c.began) >= firstReportsTime, c.reconciles()
 	o.Cluster, o.Origin = c.Catalog.ClusterID(), identity.ParseLineage(c.Lineage()).Origin()
 	for _, rec := range c.State.Catalog().Records(catalogserver.KindBrokerGroup) {

@@ -170,7 +170,10 @@ func (t *sweeps) addEnded(to *commands) {
 		}
 	}
 
-	t.unwanted, t.mark, t.groupVersion, t.revisions = unwanted, changes.Until, version, revisions
+	t.unwanted = unwanted
+	t.mark = changes.Until
+	t.groupVersion = version
+	t.revisions = revisions
 }
 
 // isSettled reports whether time alone cannot make rec need a note. live is what the consumers say of its topic.

@@ -110,7 +110,9 @@ func (lp *longPolls) waitQueueOf(name groupTopic) *waitQueue {
 // reset drops all wait queues and all per-queue state, which another leader's leases would make stale. lp.mu must be
 // held once lp is in use.
 func (lp *longPolls) reset() {
-	lp.waitQueues, lp.byTopic, lp.woken = map[groupTopic]*waitQueue{}, map[string][]*waitQueue{}, nil
+	lp.waitQueues = map[groupTopic]*waitQueue{}
+	lp.byTopic = map[string][]*waitQueue{}
+	lp.woken = nil
 	lp.queueTable.mu.Lock()
 	defer lp.queueTable.mu.Unlock()
 	lp.queueTable.queues = map[state.GroupQueue]*queue{}

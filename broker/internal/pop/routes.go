@@ -103,7 +103,9 @@ func (sc *scanner) routesOf(b *batch, q *queue, floor offset.Queue) *routeIndex 
 		// A commit can lower the offset of a queue without leases, and State.Returned does not show that.
 		if current, _, _ := sc.state.ConsumerOffset(q.Group, q.Topic, q.Queue); current >= x.floor {
 			settled := max(floor-x.first, 0) / 64
-			x.floor, x.first, x.words = current, x.first+64*settled, x.words[int(settled)*len(filters):]
+			x.floor = current
+			x.first += 64 * settled
+			x.words = x.words[int(settled)*len(filters):]
 			return x
 		}
 	}
@@ -128,7 +130,9 @@ func (sc *scanner) routesOf(b *batch, q *queue, floor offset.Queue) *routeIndex 
 	}
 	for _, f := range filters {
 		parsed, _ := selector.Parse(f.Type, f.Expression) // only valid filters are put in force
-		x.selectors, x.cursors, x.handedOver = append(x.selectors, parsed), append(x.cursors, floor), append(x.handedOver, map[uint32]bool{})
+		x.selectors = append(x.selectors, parsed)
+		x.cursors = append(x.cursors, floor)
+		x.handedOver = append(x.handedOver, map[uint32]bool{})
 	}
 
 	if q.routes == nil {

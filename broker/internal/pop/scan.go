@@ -522,7 +522,9 @@ func (sc *scanner) readRun(b *batch, part *batchPart, first offset.Queue, run []
 	}
 
 	body, n, taken, err := b.messages.AppendWanted(b.body, part.queue.key, first, run, b.grant.Bytes(lease.ResponseBytesMax), accept)
-	b.body, b.remaining, b.bodyFull = body, b.remaining-taken, err == nil && n < len(run)
+	b.body = body
+	b.remaining -= taken
+	b.bodyFull = err == nil && n < len(run)
 
 	for i := range n {
 		at := first + offset.Queue(i)

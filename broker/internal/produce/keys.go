@@ -26,7 +26,9 @@ func isOutdated(r *rpc.Request, t *state.Topic) bool {
 // chooseQueueByKey keeps each key of a compacted topic in one queue, because a value in another would stay for ever. It
 // returns the selector that the topic must have before the message is stored.
 func (d *draft) chooseQueueByKey(s *sender) (topicattr.Selector, error) {
-	h, t, is := &d.header, d.Topic, d.Topic.Described()
+	h := &d.header
+	t := d.Topic
+	is := d.Topic.Described()
 	if !t.Compacted() || d.intent == resend { // which fill refuses
 		return is.Selector, nil
 	}

@@ -118,7 +118,9 @@ func (q *pull) readLight(p *puller, r *rpc.Request) (res pullResult) {
 		}
 	}
 	passed := batch.Next > res.next
-	res.count, res.next, res.held.Max = len(batch.Messages), batch.Next, max(res.held.Max, batch.Next)
+	res.count = len(batch.Messages)
+	res.next = batch.Next
+	res.held.Max = max(res.held.Max, batch.Next)
 
 	switch {
 	case res.count > 0:

@@ -32,7 +32,9 @@ func (p *puller) redirect(r *rpc.Request, q *pull, wasParked bool) bool {
 		current = q.from // the messages in between are gone, so this is the offset that a consumer is given
 	}
 
-	queue, guard, id := q.groupQueue(), p.offsets.Guard, q.instance.ClientID
+	queue := q.groupQueue()
+	guard := p.offsets.Guard
+	id := q.instance.ClientID
 	reset := p.State.Instances(queue).Reset
 	follow := instances.FollowReset{ID: reset.ID, Instance: id}
 	if name, awaited := awaitedAs(&reset, id, r); awaited {

@@ -125,7 +125,9 @@ func (t *turns) hold(at *turn, asked time.Duration, now time.Time) time.Duration
 			return asked
 		}
 		q = &queueTurn{}
-		t.consumers[at.consumer], c.queues[at.queue], c.grew = c, q, now
+		t.consumers[at.consumer] = c
+		c.queues[at.queue] = q
+		c.grew = now
 		t.queues++
 	}
 	c.enter(q, phaseHeld, now)

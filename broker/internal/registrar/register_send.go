@@ -71,7 +71,9 @@ func (n *nameServer) reset() {
 // register adds this member to the routes. To a raftmq NameServer the leader sends only the topics that changed since
 // the version it has, whichever leader sent that, and a follower sends none. Any other NameServer gets all topics.
 func (g *Registrar) register(ctx context.Context, ns *nameServer, id int64, term uint64) error {
-	ns.kvGroup, ns.claim, ns.roster = g.KV.group(), g.Claims.Own(), g.roster()
+	ns.kvGroup = g.KV.group()
+	ns.claim = g.Claims.Own()
+	ns.roster = g.roster()
 	if ns.term != term {
 		if err := g.queryVersion(ctx, ns, id, term); err != nil {
 			return err
@@ -84,6 +86,7 @@ func (g *Registrar) register(ctx context.Context, ns *nameServer, id int64, term
 		ns.registered = time.Now()
 		return nil
 	}
+
 	if ns.incremental && id != 0 {
 		return g.send(ctx, ns, id, term, protocol.RegisterFull, nil, g.Topics.Version())
 	}
@@ -95,6 +98,7 @@ func (g *Registrar) register(ctx context.Context, ns *nameServer, id int64, term
 			}
 		}
 	}
+
 	topics, version := g.Topics.Whole()
 	return g.send(ctx, ns, id, term, protocol.RegisterFull, topics, version)
 }

@@ -72,7 +72,9 @@ func (l *topicLog) reset() {
 }
 
 func (l *topicLog) resetLocked(version state.DataVersion) {
-	l.begin, l.changes, l.names = version, nil, 0
+	l.begin = version
+	l.changes = nil
+	l.names = 0
 }
 
 func (l *topicLog) versionLocked() state.DataVersion {

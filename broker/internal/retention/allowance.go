@@ -95,7 +95,10 @@ func (t *Cleaner) bytesForPass(l Limits, v *LogView, space commitlog.Space) (nee
 	if len(copyBytes) == 0 {
 		return 0, err
 	}
-	snapshot, interval, begin, used := t.node.SnapshotBytes(), float64(l.interval(v)), v.first, int64(0)
+	snapshot := t.node.SnapshotBytes()
+	interval := float64(l.interval(v))
+	begin := v.first
+	used := int64(0)
 	var copied int64
 	for i, size := range copyBytes {
 		copied += size

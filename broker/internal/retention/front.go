@@ -79,7 +79,10 @@ func (t *Cleaner) countFront(l Limits, v *LogView, end offset.Physical) error {
 func (t *Cleaner) measureFront(l Limits, v *LogView, disks diskspace.Group, fullRemark string) error {
 	aboveReserve := func(r diskspace.Report) int64 { return r.Free - r.Promised - r.Reserve }
 	tightest := disks.Tightest(aboveReserve)
-	space, room, known, diskFull := t.node.CommitSpace(), aboveReserve(tightest.Report), len(v.disks) > 0, fullRemark != ""
+	space := t.node.CommitSpace()
+	room := aboveReserve(tightest.Report)
+	known := len(v.disks) > 0
+	diskFull := fullRemark != ""
 	fixed := l.fixedFront(v, space.SegmentBytes)
 	t.long.shortFrom = cmp.Or(t.long.shortFrom, v.next)
 	if fixed == 0 {

@@ -125,7 +125,9 @@ func (f *Forecaster) judgeUnread(unread backlog.Holders) (s search) {
 	from := f.State.LogEnd() - offset.Physical(copyFactor*unread.Bytes)
 	pays := limitsOf(f.Settings).carries(f.State) && from > s.neededFrom
 	if s.tooMany = pays && unread.Messages > carriedMax; pays && !s.tooMany && f.Node.Status().DiskFull == "" {
-		s.neededFrom, s.carried, u = from, true, unread.All[0]
+		s.neededFrom = from
+		s.carried = true
+		u = unread.All[0]
 	}
 	all := f.State.Boundaries()
 	if len(all) == 0 || s.neededFrom >= all[len(all)-1].Position {
@@ -142,10 +144,13 @@ func (f *Forecaster) judgeUnread(unread backlog.Holders) (s search) {
 // RetentionFits returns how long messages stay on a disk with the given free space at the present rate, if that is less
 // than their retention, and else 0. It assumes that the other logs on the disk grow in proportion, and does no I/O.
 func (f *Forecaster) RetentionFits(free int64, o Outlook) time.Duration {
-	l, boundaries, now := limitsOf(f.Settings), f.State.Boundaries(), time.Now()
+	l := limitsOf(f.Settings)
+	boundaries := f.State.Boundaries()
+	now := time.Now()
 	if l.age <= 0 || len(boundaries) == 0 || f.State.Archive() != nil {
 		return 0
 	}
+
 	since := boundaries[0]
 	for _, b := range boundaries {
 		if now.Sub(time.UnixMilli(b.WallTime)) >= rateWindow {
@@ -153,6 +158,7 @@ func (f *Forecaster) RetentionFits(free int64, o Outlook) time.Duration {
 		}
 	}
 	span, written := now.Sub(time.UnixMilli(since.WallTime)), float64(f.State.LogEnd()-since.End)
+
 	own, others := f.Node.DiskContents(0)
 	size := float64(own.Needed + own.Dispensable)
 	logs := size
@@ -163,6 +169,7 @@ func (f *Forecaster) RetentionFits(free int64, o Outlook) time.Duration {
 	if !isMeasured || span <= 0 || written <= 0 || size <= 0 {
 		return 0
 	}
+
 	share := size / logs * (logs + float64(max(free-o.FreeMin, 0)))
 	fits := share / written * span.Seconds()
 	if limitedBySize := l.bytes > 0 && float64(l.bytes) <= share; limitedBySize || fits >= l.age.Seconds() {

@@ -24,7 +24,9 @@ func (d *Delays) leaveToArchiveTask(ctx context.Context, level int32, k consumeq
 		return false
 	}
 	blocking, ended := *d, make(chan struct{})
-	blocking.messages, blocking.overdueAt, blocking.archiveTasks = d.state.Blocking(ctx), map[int32]int64{}, nil
+	blocking.messages = d.state.Blocking(ctx)
+	blocking.overdueAt = map[int32]int64{}
+	blocking.archiveTasks = nil
 	d.archiveTasks[level] = ended
 	go func() {
 		blocking.releaseArchived(ctx, level, k)

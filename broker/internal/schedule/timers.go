@@ -316,7 +316,9 @@ func (t *Timers) delivery(pending *message.Message) ingest.Replacement {
 		return ingest.Replacement{Offset: pending.QueueOffset}
 	}
 	m := *pending
-	m.Topic, m.QueueID, m.StoreHost = name, ingest.ReleaseQueue(pending.Properties, topic), t.host()
+	m.Topic = name
+	m.QueueID = ingest.ReleaseQueue(pending.Properties, topic)
+	m.StoreHost = t.host()
 	return ingest.Replacement{Offset: pending.QueueOffset, Record: ingest.NewRelease(t.State, topic, m)}
 }
 

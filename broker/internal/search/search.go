@@ -241,11 +241,15 @@ func (s *step) searchChunk(r *remainder, size int) (found bool, _ error) {
 			break
 		}
 		if stored := time.UnixMilli(m.StoreTimestamp); size > 0 && stored.Before(s.floor) {
-			s.room, chunk.Min, s.page.Next = 0, at+1, stored
+			s.room = 0
+			chunk.Min = at + 1
+			s.page.Next = stored
 			break
 		}
 		if size > 0 {
-			matches, s.room, s.roomBytes = append(matches, m), s.room-1, s.roomBytes-size
+			matches = append(matches, m)
+			s.room--
+			s.roomBytes -= size
 		}
 	}
 	for _, at := range unreadable {
@@ -254,7 +258,9 @@ func (s *step) searchChunk(r *remainder, size int) (found bool, _ error) {
 		}
 	}
 
-	s.page.Matches, s.page.Searched, r.Max = matches, s.page.Searched+count(s.state, r.key, chunk), chunk.Min
+	s.page.Matches = matches
+	s.page.Searched += count(s.state, r.key, chunk)
+	r.Max = chunk.Min
 	s.peek(r)
 	return len(matching) > 0, nil
 }

@@ -272,7 +272,9 @@ func (o output) consumer(group, topic string, delivered count) {
 }
 
 func (c *collector) collectLags(out output) {
-	now, rest, anyRest := c.sources.Now(), Lag{}, false
+	now := c.sources.Now()
+	rest := Lag{}
+	anyRest := false
 	lags, lastGroup := c.sources.Lags(), ""
 	for r, topic := range c.inLabelOrder(maps.Keys(lags)) {
 		lag := lags[r]

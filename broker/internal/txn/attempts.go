@@ -134,7 +134,9 @@ func (c *checkAttempts) recordResult(at offset.Queue, number int, reached bool) 
 		if !a.failingSince.IsZero() { // a failure may have brought the next examination forward
 			a.notBefore = now.Add(c.timing.Every)
 		}
-		a.last.reached, a.failingSince, a.turnSince = true, time.Time{}, time.Time{}
+		a.last.reached = true
+		a.failingSince = time.Time{}
+		a.turnSince = time.Time{}
 		return
 	case a.failingSince.IsZero():
 		a.failingSince, a.turnSince = now, now
@@ -210,7 +212,9 @@ func inTurn(producers []clients.Client, sender netip.AddrPort, at offset.Queue) 
 	for _, p := range producers {
 		i, known := index[p.ClientID]
 		if !known {
-			i, index[p.ClientID], clients = len(clients), len(clients), append(clients, nil)
+			i = len(clients)
+			index[p.ClientID] = len(clients)
+			clients = append(clients, nil)
 		}
 		clients[i] = append(clients[i], p.Conn)
 		if addr := p.Conn.RemoteAddr(); addr == sender {

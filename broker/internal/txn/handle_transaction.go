@@ -184,7 +184,9 @@ func (t *transactions) commitReplacement(half *message.Message) (ingest.Replacem
 		return ingest.Replacement{}, rpc.Refuse(rpc.ErrNoTopic, "topic[%s] of the transaction does not exist", rpc.Truncate(name))
 	}
 	m := *half
-	m.Topic, m.QueueID, m.StoreHost = name, ingest.ReleaseQueue(half.Properties, topic), t.host()
+	m.Topic = name
+	m.QueueID = ingest.ReleaseQueue(half.Properties, topic)
+	m.StoreHost = t.host()
 	m.SysFlag, m.PreparedTransactionOffset = half.SysFlag&^message.MaskTransaction|message.FlagCommit, int64(half.PhysicalOffset)
 	staging, delay, err := t.router.RouteCommit(&m)
 	if err != nil {
@@ -205,7 +207,9 @@ func (t *transactions) Lead(ctx context.Context) {
 	defer running.Wait()
 	// Archived half messages get a goroutine of their own, so that an outage of the object store delays no other check.
 	archived := *t
-	archived.archived, archived.Pending, archived.unanswered = true, t.Blocking(ctx), newUnansweredChecks()
+	archived.archived = true
+	archived.Pending = t.Blocking(ctx)
+	archived.unanswered = newUnansweredChecks()
 	t.checkRepeatedly(ctx, sync.OnceFunc(func() { running.Go(func() { archived.checkRepeatedly(ctx, func() {}) }) }))
 }
 

@@ -26,7 +26,9 @@ func (u *Account) remedy(from netip.Addr, on access.Resource, actions access.Act
 	if err != nil || (on.Kind != access.Cluster && !resourceName.MatchString(on.Name)) { // the client chose the name
 		return fmt.Sprintf("; the request needs %s", missing)
 	}
-	granted, replaces, sources := missing, "", ""
+	granted := missing
+	replaces := ""
+	sources := ""
 	if i := slices.IndexFunc(u.Rules.Custom, func(r access.Rule) bool { return r.Pattern == pattern }); i >= 0 {
 		if old := &u.Rules.Custom[i]; old.Deny {
 			replaces = " in place of the Deny rule"

@@ -170,7 +170,9 @@ func (c *CountSkips) Apply(r *Row, env Env) bool {
 	before := *s
 	for _, at := range c.Offsets {
 		if before.Count == 0 || at < before.First || at > before.Last {
-			s.Count, s.Last, s.Noted = s.Count+1, max(s.Last, at), env.WallTime
+			s.Count++
+			s.Last = max(s.Last, at)
+			s.Noted = env.WallTime
 		}
 	}
 	if before.Count == 0 || c.Offsets[0] < s.First {

@@ -185,7 +185,9 @@ func AppendSettle(dst []byte, queue, group string, all []Delivery, followed bool
 
 func decodeSettle(b []byte) (queue, group string, all []Delivery, ok bool) {
 	r := reader{src: b}
-	queue, group, all = string(r.name()), string(r.name()), r.deliveries()
+	queue = string(r.name())
+	group = string(r.name())
+	all = r.deliveries()
 	return queue, group, all, r.done()
 }
 

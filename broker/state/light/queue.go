@@ -66,7 +66,9 @@ func (h *header) append(dst []byte) []byte {
 // decodeHeader returns a header whose tail is a part of b.
 func decodeHeader(b []byte) (h header, ok bool) {
 	r := reader{src: b}
-	h.parent, h.origin, h.first = r.uint32(), r.offset(), r.offset()
+	h.parent = r.uint32()
+	h.origin = r.offset()
+	h.first = r.offset()
 	h.next, h.lastWrite = h.first+r.offset(), r.number()
 	h.lastUse = h.lastWrite + r.number()
 	h.tail = r.src

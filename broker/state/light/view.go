@@ -85,7 +85,9 @@ func (v View) References(dst []Reference, name string, from offset.Queue, count 
 		var buffer [runLength]Reference
 		run := v.t.run(buffer[:0], id, &h, number)[number-h.runStart(number):]
 		run = run[:min(len(run), count)]
-		dst, number, count = append(dst, run...), number+offset.Queue(len(run)), count-len(run)
+		dst = append(dst, run...)
+		number += offset.Queue(len(run))
+		count -= len(run)
 	}
 	return dst, v.t.describe(name, &h, exists)
 }

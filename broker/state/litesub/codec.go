@@ -47,8 +47,12 @@ func DecodeChange(payload []byte) (c *Change, ok bool) {
 	r := reader{src: payload}
 	c = &Change{Client: Client{r.string(), r.string()}}
 	flags := r.number(1)
-	c.RemoveAll, c.Exclusive, c.TakeOver = flags&flagRemoveAll != 0, flags&flagExclusive != 0, flags&flagTakeOver != 0
-	c.Quota, c.Add, c.Remove = r.number(4), r.list(), r.list()
+	c.RemoveAll = flags&flagRemoveAll != 0
+	c.Exclusive = flags&flagExclusive != 0
+	c.TakeOver = flags&flagTakeOver != 0
+	c.Quota = r.number(4)
+	c.Add = r.list()
+	c.Remove = r.list()
 	hasNeedlessLists := c.RemoveAll && len(c.Add)+len(c.Remove) > 0
 	return c, r.ok() && flags < flagsEnd && len(common(c.Add, c.Remove)) == 0 && !hasNeedlessLists
 }

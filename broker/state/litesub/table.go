@@ -108,7 +108,10 @@ func (t *Table) Apply(c *Change) (o Outcome) {
 		g.link(name, cl)
 	}
 
-	cl.subscribed, cl.evicted, t.count, t.changed[c.Client] = subscribed, evicted, t.count+growth, struct{}{}
+	cl.subscribed = subscribed
+	cl.evicted = evicted
+	t.count += growth
+	t.changed[c.Client] = struct{}{}
 	if len(subscribed)+len(evicted) == 0 {
 		delete(g.clients, cl.id)
 		if len(g.clients) == 0 {

@@ -121,7 +121,9 @@ func (r Record) Noted(note Record, now int64, offsets []offset.Queue) Record {
 	}
 
 	r.Filters = append(current, former[:min(len(former), FiltersMax)]...)
-	r.Broadcast, r.Polls, r.LastUsed = note.Broadcast, note.Polls, now
+	r.Broadcast = note.Broadcast
+	r.Polls = note.Polls
+	r.LastUsed = now
 	return r
 }
 
@@ -129,11 +131,16 @@ func (r Record) Noted(note Record, now int64, offsets []offset.Queue) Record {
 // in use even if its consumers send no heartbeats. After a rewind, the current filters apply to earlier messages too.
 func (r Record) Moved(queue int32, o offset.Queue, now int64) (_ Record, changed bool) {
 	if r.Status != Active && (r.Obsolete() || now-r.LastUsed >= usePrecision) {
-		r.Status, r.Broadcast, r.LastUsed, changed = Idle, false, now, true
+		r.Status = Idle
+		r.Broadcast = false
+		r.LastUsed = now
+		changed = true
 	}
 	for i, u := range r.Filters {
 		if u.Ended == 0 && o < at(u.From, queue) {
-			r.Filters, u.From, changed = slices.Clone(r.Filters), slices.Clone(u.From), true
+			r.Filters = slices.Clone(r.Filters)
+			u.From = slices.Clone(u.From)
+			changed = true
 			u.From[queue] = o
 			r.Filters[i] = u
 		}

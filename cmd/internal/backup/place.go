@@ -40,7 +40,9 @@ func (o *restoreCommand) localNodes(c *config.Config) (nodes []string) {
 // checkMachine returns nil if all broker groups have their first nodes on this machine. sources has, for each, the
 // arguments that restore it.
 func (o *restoreCommand) checkMachine(c *config.Config, groups []*config.Broker, sources []string) error {
-	local, here, byNode := o.localNodes(c), true, map[string]string{}
+	local := o.localNodes(c)
+	here := true
+	byNode := map[string]string{}
 	for i, g := range groups {
 		first := g.Peers[0].ID
 		isLocal := slices.Contains(local, first) || (local == nil && firstHost(g) == firstHost(groups[0]))

@@ -104,7 +104,9 @@ func verify(ctx context.Context, tracker *progress.Tracker, name string, stdin i
 		return nil, unusable(name, err)
 	}
 
-	v, part, m := &visitor{Replay: state.NewReplay()}, partOf(name), &b.Manifest
+	v := &visitor{Replay: state.NewReplay()}
+	part := partOf(name)
+	m := &b.Manifest
 	if saved := (verifyPoint{}); tracker.Load(part, &saved) {
 		if replay, err := state.ResumeReplay(saved.Replay); err == nil { // else all is read again
 			tracker.Continues(name)

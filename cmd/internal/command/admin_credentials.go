@@ -25,7 +25,9 @@ func (a *Admin) Credentials() (*console.Credentials, error) {
 	if err != nil && a.User.Given() {
 		return nil, err
 	}
-	c.User, c.Password, a.skipped = login.AccessKey, login.SecretKey, err
+	c.User = login.AccessKey
+	c.Password = login.SecretKey
+	a.skipped = err
 	if c.Token, err = a.Token(); err != nil && (a.needsToken || a.tokenFile != "") {
 		return nil, err
 	}

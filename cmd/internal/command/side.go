@@ -12,7 +12,9 @@ import (
 // name.
 func (f *Client) AddSide(cmd *cobra.Command, env Environment, side string) {
 	c := &f.credentials
-	f.Env, f.Timeout, c.prefix = env, ClientTimeout, strings.ToLower(side)+"-"
+	f.Env = env
+	f.Timeout = ClientTimeout
+	c.prefix = strings.ToLower(side) + "-"
 	cmd.Flags().StringVar(&c.accessKey, c.prefix+"access-key", "", "`USER` for cluster "+side+" (default: that of its context or cluster file)")
 	cmd.Flags().StringVar(&c.secretFile, c.prefix+"secret-key-file", "", "`FILE` that contains the password for cluster "+side)
 }

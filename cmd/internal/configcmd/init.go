@@ -284,11 +284,16 @@ func (o *configInitCommand) clusterWithFiles() config.Config {
 	}
 	c.Namesrv.SecretFile, c.Admin.TokenFile = namesrvSecretFile, adminTokenFile
 	if o.tls {
-		c.TLS.CertFile, c.TLS.KeyFile, c.TLS.CAFile, c.TLS.BetweenNodes = certificatesDir+"/{node}.pem",
-			certificatesDir+"/{node}.key", certificatesDir+"/ca.pem", true
+		c.TLS.CertFile = certificatesDir + "/{node}.pem"
+		c.TLS.KeyFile = certificatesDir + "/{node}.key"
+		c.TLS.CAFile = certificatesDir + "/ca.pem"
+		c.TLS.BetweenNodes = true
 	}
 	if o.secure {
-		c.TLS.Mode, c.Admin.User, c.Admin.PasswordFile, c.Admin.RequireLogin = "enforcing", firstUser, passwordFile, true
+		c.TLS.Mode = "enforcing"
+		c.Admin.User = firstUser
+		c.Admin.PasswordFile = passwordFile
+		c.Admin.RequireLogin = true
 		c.Admin.StaleUsersMax = time.Hour
 		c.TLS.PlainClients, c.Admin.AnonymousClients = o.openClients, o.openClients
 	}

@@ -143,7 +143,9 @@ func (o *configInitCommand) values(r release) ([]byte, error) {
 	c := o.clusterWithFiles()
 	c.TLS.CertFile, c.TLS.KeyFile, c.TLS.CAFile = "tls/tls.crt", "tls/tls.key", "tls/ca.crt"
 	defaults := config.Default()
-	c.DataDir, c.Namesrv.Addrs, c.Admin.Listen = defaults.DataDir, defaults.Namesrv.Addrs, defaults.Admin.Listen
+	c.DataDir = defaults.DataDir
+	c.Namesrv.Addrs = defaults.Namesrv.Addrs
+	c.Admin.Listen = defaults.Admin.Listen
 	settings, err := document(c, config.Writing{OnlyChanged: true})
 	if err != nil {
 		return nil, err

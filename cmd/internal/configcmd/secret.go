@@ -108,7 +108,9 @@ func newSecretsAPI(environ []string, account string) (*secretsAPI, error) {
 // if it runs twice at once: Kubernetes refuses a second creation, and a patch for a version that is no longer current.
 func (a *secretsAPI) ensure(ctx context.Context, name string) (int, error) {
 	var change kubernetesSecret
-	change.Metadata.Name, change.Metadata.Annotations, change.Data = name, keepAnnotations, newSecrets(nil)
+	change.Metadata.Name = name
+	change.Metadata.Annotations = keepAnnotations
+	change.Data = newSecrets(nil)
 	if _, err := a.call(ctx, http.MethodPost, "", change); !errors.Is(err, errSecretExists) {
 		return len(change.Data), err
 	}

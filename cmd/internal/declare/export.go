@@ -280,16 +280,23 @@ func (c *cluster) exportTopic(settings protocol.TopicConfig) topic {
 	holders := sortedKeys(layout)
 	first := c.topics[settings.TopicName][holders[0]]
 	settings.ReadQueueNums, settings.WriteQueueNums = first.ReadQueueNums, first.WriteQueueNums
+
 	t := topicOf(settings)
 	t.OrderConf = unlessDefault(c.kv[orderNamespace][t.Name], "")
 	if len(holders) < len(c.brokers) {
 		t.BrokerGroups = holders
 	}
+
 	switch {
 	case route.StaticQueues > 0:
-		t.LogicalQueues, t.Queues, t.ReadQueues = route.StaticQueues, nil, nil
+		t.LogicalQueues = route.StaticQueues
+		t.Queues = nil
+		t.ReadQueues = nil
 	case slices.ContainsFunc(holders, func(g string) bool { return layout[g] != *t.Queues }):
-		t.Layout, t.BrokerGroups, t.Queues, t.ReadQueues = layout, nil, nil, nil
+		t.Layout = layout
+		t.BrokerGroups = nil
+		t.Queues = nil
+		t.ReadQueues = nil
 	}
 	if belongsToGroup(t.Name) && t.ReadQueues == nil && valueOr(t.Queues, 0) == c.usualQueues(t.Name) {
 		t.Queues = nil

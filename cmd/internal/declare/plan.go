@@ -137,7 +137,9 @@ type plan struct {
 }
 
 func (p *plan) make(ctx context.Context) error {
-	p.declared, p.undeclared, p.retentionFits = map[string]config.Place{}, map[string]int{}, map[string]bool{}
+	p.declared = map[string]config.Place{}
+	p.undeclared = map[string]int{}
+	p.retentionFits = map[string]bool{}
 	for _, part := range []func(context.Context) error{
 		p.planOverrides, p.planTopics, p.planKV, p.planGroups, p.planUsers, p.planQuotas, p.planAccessSwitches, p.pruneGroupsAndTopics,
 	} {

@@ -36,7 +36,9 @@ func (p *plan) ifPruning(kind string, extra []string) []string {
 // pruneRules deletes a user's extra rules. Deny rules are deleted last, so that the user gains no permission in
 // between.
 func (p *plan) pruneRules(u user) {
-	wanted, present, extra := effects(u.Rules), map[string]string{}, map[string]rule{}
+	wanted := effects(u.Rules)
+	present := map[string]string{}
+	extra := map[string]rule{}
 	for _, old := range p.users[u.Name] {
 		described := effects(old.Rules)
 		for _, r := range old.Rules {

@@ -120,7 +120,9 @@ func (t *topicPlan) putFlags(ctx context.Context, leader admin.Leader) error {
 	if flag == c.TopicSysFlag && filter == c.TopicFilterType {
 		return nil
 	}
-	c.TopicSysFlag, c.TopicFilterType, c.Attributes = flag, filter, nil
+	c.TopicSysFlag = flag
+	c.TopicFilterType = filter
+	c.Attributes = nil
 	list := protocol.TopicConfigList{TopicConfigList: []protocol.TopicConfig{c}}
 	return admin.Request(protocol.CodeUpdateAndCreateTopicList, nil, list.Encode())(ctx, leader)
 }

@@ -57,7 +57,10 @@ func (d *Cluster) Start(id string) error {
 	}
 
 	cmd := exec.Command(program, d.CommandLine(id)...)
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = d.Dir, append(withoutSettings(d.Environ), d.tokenEnviron()...), log, log
+	cmd.Dir = d.Dir
+	cmd.Env = append(withoutSettings(d.Environ), d.tokenEnviron()...)
+	cmd.Stdout = log
+	cmd.Stderr = log
 	osproc.Detach(cmd)
 
 	os.Remove(d.pidFile(id)) // an earlier run may have left it

@@ -129,7 +129,11 @@ func (d *Cluster) ask(ctx context.Context, n *Node) {
 	for i, m := range p.Members {
 		if m.Group == n.Group {
 			n.View = &p.Members[i]
-			n.Role, n.Term, n.AppliedIndex, n.CommitIndex, n.BrokerID = m.Role, m.Term, m.Applied, m.CommitIndex, m.BrokerID
+			n.Role = m.Role
+			n.Term = m.Term
+			n.AppliedIndex = m.Applied
+			n.CommitIndex = m.CommitIndex
+			n.BrokerID = m.BrokerID
 		}
 	}
 }

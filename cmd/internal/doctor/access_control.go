@@ -38,7 +38,9 @@ func askAccess(ctx context.Context, found *console.Nodes, group string) groupAcc
 			told, err := found.Client(m.Admin).Refusals(ctx, group)
 			access.err = err
 			if err == nil {
-				access.users, access.authentication, access.authorization = told.Users, told.Who, told.May
+				access.users = told.Users
+				access.authentication = told.Who
+				access.authorization = told.May
 				break
 			}
 		}

@@ -69,7 +69,10 @@ func (m *machine) memory(r *report, wanted config.Bytes) {
 	if err != nil || info.MemTotal == nil {
 		return
 	}
-	pid, of, total := "self", "this machine", int64(*info.MemTotal)<<10
+
+	pid := "self"
+	of := "this machine"
+	total := int64(*info.MemTotal) << 10
 	if m.pid != 0 {
 		pid = strconv.Itoa(m.pid)
 	}
@@ -77,6 +80,7 @@ func (m *machine) memory(r *report, wanted config.Bytes) {
 		r.ok("memory", "the cgroup", "%s, within which %s fits its queues and caches", command.RoundSize(limit), m.node)
 		return
 	}
+
 	keys := "tail_cache, queue_size, inflight_size"
 	if m.config.Tier.Enabled() {
 		keys += ", tier cache_size"

@@ -152,8 +152,12 @@ func (o *observed) effective(file *config.Config) *config.Config {
 	if len(o.settings) == 0 {
 		return &c
 	}
-	c.Brokers, c.Admin.Allow, c.TLS.BetweenNodes = slices.Clone(c.Brokers), nil, true
+
+	c.Brokers = slices.Clone(c.Brokers)
+	c.Admin.Allow = nil
+	c.TLS.BetweenNodes = true
 	c.TLS.PlainClients = c.TLS.PlainClients || o.admitsPlainClients()
+
 	for _, used := range o.settings {
 		lacks := func(key string) bool { return used[key].Key != "" && used[key].Value+used[key+"_file"].Value == "" }
 		c.TLS.BetweenNodes = c.TLS.BetweenNodes && used["tls.between_nodes"].Value == "true"

@@ -62,6 +62,7 @@ func (o *options) run(cmd *cobra.Command) error {
 	if (o.since != "" && o.from != "") || (o.follow && o.to != "") {
 		return command.Usagef("--since cannot be combined with --from, nor --follow with --to")
 	}
+
 	r := reader{cmd: cmd, admin: &o.admin, seen: map[string]uint64{}, waits: o.follow}
 	r.query.Limit = o.limit
 	if o.changes {
@@ -87,6 +88,7 @@ func (o *options) run(cmd *cobra.Command) error {
 		return command.Usagef("--to %s is not after the start time, %s", when.Zoned(r.query.To), when.Zoned(r.query.From))
 	}
 	command.WarnOfFuture(cmd, r.query.From)
+
 	all, err := r.read()
 	if err != nil {
 		return err

@@ -163,7 +163,9 @@ func (c *cluster) create(ctx context.Context, group string, change admin.GroupCh
 			return err
 		}
 		return leaders.PutGroup(ctx, change, func(_ admin.Leader, g protocol.SubscriptionGroupConfig, created bool) {
-			made.Created, made.MaxRetries, made.Ordered = made.Created || created, g.RetryMaxTimes, g.ConsumeMessageOrderly
+			made.Created = made.Created || created
+			made.MaxRetries = g.RetryMaxTimes
+			made.Ordered = g.ConsumeMessageOrderly
 			made.Start, made.MessageModel = g.Attributes[topicattr.AttributeStart], g.Attributes[topicattr.AttributeMessageModel]
 			made.LiteParent, made.LiteMode = lightadmin.BindingOf(g.Attributes)
 		}).ChangeErr()

@@ -77,7 +77,9 @@ func (d *description) printRecords(out io.Writer) {
 		if r == nil {
 			continue
 		}
-		filters, used, model := []string{}, "-", cmp.Or(strings.ToUpper(d.MessageModel), r.Model)
+		filters := []string{}
+		used := "-"
+		model := cmp.Or(strings.ToUpper(d.MessageModel), r.Model)
 		for _, f := range r.Filters {
 			filters = append(filters, f.Expression)
 		}

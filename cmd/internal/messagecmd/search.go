@@ -50,6 +50,7 @@ could not search a broker group. With -o json, each message is a line that raftm
 			return o.client.Connect(func(c *client.Client) error { return o.run(cmd, c, args[0]) })
 		},
 	}
+
 	o.client.Add(cmd, env)
 	o.client.AddBroker(cmd)
 	o.output.Add(cmd)

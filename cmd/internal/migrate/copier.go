@@ -129,7 +129,10 @@ func (l *copier) pull(ctx context.Context) (client.PullResult, error) {
 
 	l.Lock()
 	if l.rewindTo != none && l.rewindTo < l.next {
-		l.next, l.floor, l.rewound, l.reached = l.rewindTo, l.rewindTo, l.rewindTo, false
+		l.next = l.rewindTo
+		l.floor = l.rewindTo
+		l.rewound = l.rewindTo
+		l.reached = false
 	}
 	l.rewindTo, l.interrupt = none, interrupt
 	is := l.copierState

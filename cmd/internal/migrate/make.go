@@ -52,7 +52,9 @@ func planFor(old, new []broker, topics map[string]bool) *plan {
 			for id := range max(t.ReadQueueNums, t.WriteQueueNums) {
 				p.queues[client.Queue{Topic: topic, Broker: b.name, ID: id}] = client.Queue{Topic: topic, Broker: to, ID: base + id}
 			}
-			t.TopicName, t.ReadQueueNums, t.WriteQueueNums = topic, base+t.ReadQueueNums, base+t.WriteQueueNums
+			t.TopicName = topic
+			t.ReadQueueNums = base + t.ReadQueueNums
+			t.WriteQueueNums = base + t.WriteQueueNums
 			is[to] = t
 		}
 		p.addTopic(new, is)

@@ -144,7 +144,9 @@ func (l *copier) findLastCopy(ctx context.Context, p *place, end offset.Queue) e
 			}
 			return moved == nil
 		}
-		p.next, p.copies, p.rewound = max(last+1, earliest), m.QueueOffset+1, rewoundTo(m)
+		p.next = max(last+1, earliest)
+		p.copies = m.QueueOffset + 1
+		p.rewound = rewoundTo(m)
 		return true
 	})
 	if err != nil {

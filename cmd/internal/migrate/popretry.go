@@ -52,7 +52,9 @@ func (p *plan) addPopRetries(old, new *broker, wanted map[string]bool) {
 		_, exists := new.topics[retry]
 		if !exists && !slices.ContainsFunc(p.topics[new.name], func(t protocol.TopicConfig) bool { return t.TopicName == retry }) {
 			t := old.topics[topic]
-			t.TopicName, t.ReadQueueNums, t.WriteQueueNums = retry, 1, 1
+			t.TopicName = retry
+			t.ReadQueueNums = 1
+			t.WriteQueueNums = 1
 			p.topics[new.name] = append(p.topics[new.name], t)
 		}
 		for id := range max(old.topics[topic].ReadQueueNums, old.topics[topic].WriteQueueNums) {

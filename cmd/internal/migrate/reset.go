@@ -24,7 +24,10 @@ func (l *copier) findReset(ctx context.Context, p place, at, read offset.Queue) 
 	if err != nil {
 		return reset{}, err
 	}
-	to, found, sawLatest := at, false, false
+
+	to := at
+	found := false
+	sawLatest := false
 	err = scanBack(ctx, l.m.copies, l.to, oldest, at, func(m *message.Message) bool {
 		o := origin(m, originOf(l.from))
 		if o == none {
@@ -36,6 +39,7 @@ func (l *copier) findReset(ctx context.Context, p place, at, read offset.Queue) 
 		found, sawLatest = o <= read, sawLatest || rewoundTo(m) == p.rewound
 		return !found
 	})
+
 	switch {
 	case found || to == at:
 		return reset{to: to, copyAgain: none}, err

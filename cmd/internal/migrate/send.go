@@ -146,7 +146,9 @@ func send(ctx context.Context, c *client.Client, some []*message.Message, from, 
 	}
 	code, body := protocol.CodeSendMessageV2, m.Body
 	if len(some) > 1 {
-		code, body, h.Batch = protocol.CodeSendBatchMessage, nil, true
+		code = protocol.CodeSendBatchMessage
+		body = nil
+		h.Batch = true
 		for _, m := range some {
 			body = message.AppendBatchPart(body, message.BatchPart{
 				Flag:       m.Flag,

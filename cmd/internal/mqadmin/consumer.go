@@ -175,7 +175,9 @@ func getConsumerConfig(ctx context.Context, c *call) error {
 
 // cloneGroupOffset commits for one group what another has consumed of a topic.
 func cloneGroupOffset(ctx context.Context, c *call) error {
-	from, to, topic := c.text('s', ""), c.text('d', ""), c.text('t', "")
+	from := c.text('s', "")
+	to := c.text('d', "")
+	topic := c.text('t', "")
 	progress, err := c.admin.ConsumerProgress(ctx, from, topic)
 	if err != nil {
 		return err

@@ -111,7 +111,9 @@ func presentOffset(ctx context.Context, c *client.Client, q client.Queue, o offs
 		return o, err
 	}
 	request := client.NewPullRequest(q, o)
-	request.Max, request.LeaderOnly, request.AsStored = 1, true, true
+	request.Max = 1
+	request.LeaderOnly = true
+	request.AsStored = true
 	pulled, err := c.NewPullConsumer(message.ToolsConsumerGroup).Pull(ctx, request)
 	switch {
 	case err != nil || pulled.Status == client.OffsetMoved:

@@ -125,7 +125,9 @@ func exportConfigs(ctx context.Context, c *call) error {
 }
 
 func collectConfigs(ctx context.Context, c *call) (map[string]any, error) {
-	leaders, followers, brokers := 0, 0, map[string]map[string]string{}
+	leaders := 0
+	followers := 0
+	brokers := map[string]map[string]string{}
 	err := c.members(ctx, func(g *client.ClusterBroker, id int64, addr string) error {
 		if id != 0 {
 			followers++
@@ -151,7 +153,9 @@ func exportMetrics(ctx context.Context, c *call) error {
 }
 
 func collectMetrics(ctx context.Context, c *call) (map[string]any, error) {
-	brokers, tps, day := map[string]any{}, map[string]float64{}, map[string]int64{}
+	brokers := map[string]any{}
+	tps := map[string]float64{}
+	day := map[string]int64{}
 	err := c.members(ctx, func(g *client.ClusterBroker, id int64, addr string) error {
 		if id != 0 {
 			return nil

@@ -118,7 +118,9 @@ func readStaticTopic(ctx context.Context, c *call, topic string) (parts []*stati
 		if !mapping.IsStatic() {
 			return nil, newest, fmt.Errorf("an ordinary topic %s exists in broker group %s; delete it first", topic, b.Name)
 		}
-		p.hosted, newest.Epoch, newest.Queues = mapping.Hosted(), max(newest.Epoch, mapping.Epoch), max(newest.Queues, mapping.Queues)
+		p.hosted = mapping.Hosted()
+		newest.Epoch = max(newest.Epoch, mapping.Epoch)
+		newest.Queues = max(newest.Queues, mapping.Queues)
 	}
 	return parts, newest, nil
 }

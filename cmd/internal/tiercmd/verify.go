@@ -158,7 +158,9 @@ func (v *verifier) verifyGroup(cmd *cobra.Command, nodes *console.Nodes, r *veri
 		if err != nil {
 			return err
 		}
-		r.Intervals, r.Messages, r.Bytes = r.Intervals+step.Intervals, r.Messages+step.Messages, r.Bytes+step.Bytes
+		r.Intervals += step.Intervals
+		r.Messages += step.Messages
+		r.Bytes += step.Bytes
 		maps.Copy(r.Damaged, step.Damaged)
 		printDamaged(cmd, step.Damaged)
 		r.Repairing += step.Repairing

@@ -98,7 +98,9 @@ func (r *rangeReader) eachQueue(ctx context.Context, do func(ctx context.Context
 func (r *rangeReader) read(ctx context.Context, q client.Queue, part offset.Range, take func(client.Queue, *message.Message) bool) error {
 	for at := part.Min; at < part.Max; {
 		request := client.NewPullRequest(q, at)
-		request.Tags, request.LeaderOnly, request.Max = r.tags, true, int32(min(part.Max-at, 256))
+		request.Tags = r.tags
+		request.LeaderOnly = true
+		request.Max = int32(min(part.Max-at, 256))
 		var got client.PullResult
 		err := r.retry(ctx, func(ctx context.Context) (err error) {
 			if got, err = r.consumer.Pull(ctx, request); err == nil && got.Next <= at {

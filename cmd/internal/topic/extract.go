@@ -56,12 +56,14 @@ func (o *topicExtractCommand) run(cmd *cobra.Command, dir string) (err error) {
 		}
 		command.WarnOfFuture(cmd, from)
 	}
+
 	group, err := raftlog.StoredGroup(vfs.OS(), dir)
 	if err != nil {
 		return fmt.Errorf("%s: %w", dir, err)
 	} else if group == "" {
 		return command.Usagef("%s is not the directory of a member, such as data_dir/NODE/GROUP or one in data_dir/NODE/set-aside", dir)
 	}
+
 	out := msgformat.NewEncoder(cmd.OutOrStdout())
 	return state.ExtractMessages(vfs.OS(), dir, func(stored []byte, at offset.Queue) error {
 		m, _, err := message.DecodeStored(stored)

@@ -109,6 +109,7 @@ func (o *topicProduceCommand) warn(cmd *cobra.Command, r record) {
 	if r.err != nil { // it has no message
 		return
 	}
+
 	ignored := r.Ignored
 	if !r.IsExported && !o.keepQueue && r.Broker != "" {
 		ignored = append(slices.Clip(ignored), "broker")
@@ -129,6 +130,7 @@ func (o *topicProduceCommand) warn(cmd *cobra.Command, r record) {
 		}
 		o.warned[name] = true
 	}
+
 	if list := command.Plain(strings.Join(fields, ", ")); list != "" && o.input == "csv" {
 		fmt.Fprintf(cmd.ErrOrStderr(), "warning: these columns are not sent: %.300s; name a column properties.NAME to send it as a property\n", list)
 	} else if list != "" {

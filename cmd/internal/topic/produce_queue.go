@@ -166,7 +166,9 @@ func (ch *chooser) refresh(ctx context.Context) {
 	ch.asked = time.Now()
 	hasNewLayout := err == nil && (ch.route == nil || route.FixedLayout != ch.route.FixedLayout)
 	if ch.router == nil || hasNewLayout {
-		ch.route, ch.router, ch.choices = route, new(admin.KeyRouter), map[wish]choice{}
+		ch.route = route
+		ch.router = new(admin.KeyRouter)
+		ch.choices = map[wish]choice{}
 	}
 }
 

@@ -191,7 +191,9 @@ func (s *sender) sendBatch(ctx context.Context, batch []*outgoing, to place) {
 	}
 	offsetIDs := r.OffsetID
 	for i, m := range batch {
-		m.result, m.stored, m.err = r, err == nil, err
+		m.result = r
+		m.stored = err == nil
+		m.err = err
 		m.result.QueueOffset, m.result.UniqueID = r.QueueOffset+offset.Queue(i), m.UniqueID
 		m.result.OffsetID, offsetIDs, _ = strings.Cut(offsetIDs, ",")
 	}

@@ -45,7 +45,10 @@ func nodesOf(c *console.Nodes) []*node {
 		if n == nil {
 			continue // it is not in the group
 		}
-		n.admin, n.version, n.started, n.drained = m.Admin, m.Version, m.Started, n.drained || m.Drained
+		n.admin = m.Admin
+		n.version = m.Version
+		n.started = m.Started
+		n.drained = n.drained || m.Drained
 		if leader := c.Leader(m.Group); leader != nil && leader.Node == n.name {
 			n.leads = append(n.leads, m.Group)
 		}

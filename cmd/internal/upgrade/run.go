@@ -115,7 +115,9 @@ func turn(all []*node, left []*step) (*step, *node) {
 
 // settled returns when every member of every group serves and has caught up.
 func (u *upgrade) settled(ctx context.Context) (c *console.Nodes, err error) {
-	missing, said, began := "", "", time.Now()
+	missing := ""
+	said := ""
+	began := time.Now()
 	err = wait.Until(ctx, func() bool {
 		c = u.credentials.LookAt(ctx, u.ports)
 		if wait.Expired(ctx) {

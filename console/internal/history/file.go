@@ -106,7 +106,9 @@ func (st *store) decode(from io.Reader) error {
 		return errBadFile
 	}
 
-	all, tracked, in := map[key]*series{}, 0, &fileReader{from: bufio.NewReader(z)}
+	all := map[key]*series{}
+	tracked := 0
+	in := &fileReader{from: bufio.NewReader(z)}
 	for {
 		if _, err := in.from.Peek(1); errors.Is(err, io.EOF) {
 			break
@@ -126,7 +128,9 @@ func (st *store) decode(from io.Reader) error {
 
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	st.series, st.tracked, st.lossyUntil = all, tracked, int64(binary.LittleEndian.Uint64(head[len(fileMagic):]))
+	st.series = all
+	st.tracked = tracked
+	st.lossyUntil = int64(binary.LittleEndian.Uint64(head[len(fileMagic):]))
 	return nil
 }
 

@@ -20,7 +20,7 @@ const cluesMax = 16
 // clues are the parts of a text that stored bytes must have if they contain it in UTF-8, in GBK or with the escapes of
 // JSON. Looking for them costs far less than converting the bytes. Their ASCII letters are in lower case.
 type clues struct {
-	words      [][]byte    // of ASCII letters and digits
+	words      [][]byte    // runs of ASCII letters and digits
 	characters []spellings // beyond ASCII
 }
 

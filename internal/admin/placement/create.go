@@ -107,7 +107,9 @@ func (c Cluster) checkGrowth(ctx context.Context, s *survey, change client.Topic
 // createOrdered creates the topic without write queues in one broker group, and then gives all their queues at once. So
 // no producer ever sees a part of them.
 func (c Cluster) createOrdered(ctx context.Context, s *survey, change client.TopicChange, chosen []string, sel Selection) ([]client.TopicChanged, error) {
-	write, queues, none := sel.Queues, int32(8), int32(0)
+	write := sel.Queues
+	queues := int32(8)
+	none := int32(0)
 	if change.WriteQueues != nil {
 		queues = *change.WriteQueues
 	}

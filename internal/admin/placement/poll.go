@@ -81,7 +81,9 @@ type poller struct {
 
 // resume makes the poller go on where an earlier leader has stopped, and tell record how far it gets.
 func (p *poller) resume(w Wait, record func(Wait)) {
-	p.waited, p.recorded, p.record = Wait{For: w.For, Passed: w.Passed}, w, record
+	p.waited = Wait{For: w.For, Passed: w.Passed}
+	p.recorded = w
+	p.record = record
 }
 
 // enter starts the time for a phase, as extend does, unless an earlier leader has done so.

@@ -59,7 +59,9 @@ func (c Cluster) putUnplaced(ctx context.Context, change client.TopicChange, whe
 		}
 		all = append(all, addr)
 		if t != nil {
-			holders, repeated, queues = append(holders, addr), repeated && hasAll(t, change), queues+t.WriteQueueNums
+			holders = append(holders, addr)
+			repeated = repeated && hasAll(t, change)
+			queues += t.WriteQueueNums
 		}
 	}
 	missing = errors.Join(missing, client.JoinFailures(len(addrs), failures))

@@ -257,7 +257,9 @@ func (r *resizing) look(ctx context.Context) (*survey, *TopicStatus, error) {
 		return s, t, nil
 	}
 
-	r.version, r.published, r.ends = t.Version, time.Time{}, nil
+	r.version = t.Version
+	r.published = time.Time{}
+	r.ends = nil
 	r.enter(fmt.Sprint("version ", r.version), 0)
 	if t.Resize != nil {
 		r.say(describePhase(t.Resize))

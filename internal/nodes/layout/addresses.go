@@ -89,7 +89,9 @@ func (l *Layout) addMember(g *Group, node string) {
 	var m Member
 	if former := g.Member(node); former != nil {
 		m = *former
-		m.Removed, m.Lineage, m.Membership = 0, "", Membership{}
+		m.Removed = 0
+		m.Lineage = ""
+		m.Membership = Membership{}
 	} else {
 		m = l.newMember(g, l.Node(node))
 	}
@@ -103,7 +105,9 @@ func (l *Layout) newMember(g *Group, n *Node) Member {
 	if len(g.Members) > 0 {
 		usual = g.Members[0]
 	}
-	client, raft, used := usual.clientPort(), portOf(usual.Raft), l.usedPorts(n.Host)
+	client := usual.clientPort()
+	raft := portOf(usual.Raft)
+	used := l.usedPorts(n.Host)
 	if n.Port != 0 {
 		client, raft = n.Port+vipOffset, n.Port+vipOffset+1
 	}

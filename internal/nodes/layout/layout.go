@@ -166,7 +166,9 @@ func (l *Layout) Encode() []byte {
 // Clone returns a deep copy.
 func (l *Layout) Clone() *Layout {
 	c := *l
-	c.Nodes, c.Groups, c.Pending = slices.Clone(l.Nodes), slices.Clone(l.Groups), slices.Clone(l.Pending)
+	c.Nodes = slices.Clone(l.Nodes)
+	c.Groups = slices.Clone(l.Groups)
+	c.Pending = slices.Clone(l.Pending)
 	for i := range c.Groups {
 		g := &c.Groups[i]
 		g.Members = slices.Clone(g.Members)

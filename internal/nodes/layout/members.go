@@ -101,14 +101,18 @@ func (l *Layout) IsBusy() bool {
 // keep takes back the intent to remove a member. That is safe in any phase: its data is still there, so a repair adds
 // it again if Raft has already removed it.
 func (g *Group) keep(m *Member) {
-	m.Intent, m.Established, m.Cancelled = "", m.Intent == Forget, false
+	m.Established = m.Intent == Forget
+	m.Intent = ""
+	m.Cancelled = false
 	if g.Move.involves(m.Node) {
 		g.Move = nil
 	}
 }
 
 func (l draft) wishRemoval(g *Group, m *Member, how Kind) {
-	m.Intent, m.Step, m.Held = how, 0, ""
+	m.Intent = how
+	m.Step = 0
+	m.Held = ""
 	l.dropPending(func(move Move) bool { return move.Group == g.Name && move.From == m.Node })
 }
 
@@ -150,7 +154,9 @@ func (l draft) cancelIntents(g *Group, o *Observed) {
 		case m.Intent == Remove && !m.Cancelled:
 			g.keep(m)
 		case m.Step != 0 && m.Held == "":
-			m.Intent, m.Step, m.Held = "", l.Version, cmp.Or(o.member(m.Node, g.Name).Instance, m.Node)
+			m.Intent = ""
+			m.Step = l.Version
+			m.Held = cmp.Or(o.member(m.Node, g.Name).Instance, m.Node)
 		case m.Intent == Repair:
 			m.Intent = ""
 		}
@@ -195,7 +201,9 @@ func (l draft) changeMember(intent Kind, c *MemberChange, ignoreSpace bool, o *O
 		return fmt.Errorf("node %s is being removed", c.Node)
 	case intent == Add && m != nil && m.Intent.removes():
 		g.keep(m)
-		m.Intent, m.NonVoter, m.IgnoreSpace = Add, c.NonVoter, ignoreSpace
+		m.Intent = Add
+		m.NonVoter = c.NonVoter
+		m.IgnoreSpace = ignoreSpace
 	case intent == Repair && g.Move.involves(c.Node): // the move settles it
 	case intent != Repair && l.isMoving(g, c.Node):
 		return errMoving(g)
@@ -210,7 +218,9 @@ func (l draft) changeMember(intent Kind, c *MemberChange, ignoreSpace bool, o *O
 		return o.checkMajority(g)
 	default:
 		if nonVoter := m.NonVoter && (intent == Repair || c.NonVoter); m.Held != "" || nonVoter != m.NonVoter {
-			m.Step, m.Held, m.NonVoter = 0, "", nonVoter
+			m.Step = 0
+			m.Held = ""
+			m.NonVoter = nonVoter
 		}
 		m.Intent, m.IgnoreSpace = cmp.Or(m.Intent, Repair), ignoreSpace
 	}
@@ -251,7 +261,10 @@ func (l draft) addNamed(g *Group, c *MemberChange, ignoreSpace bool, o *Observed
 		}
 		m.Raft = join(host, port)
 	}
-	m.NonVoter, m.Intent, m.Added, m.IgnoreSpace = c.NonVoter, Add, l.Version, ignoreSpace
+	m.NonVoter = c.NonVoter
+	m.Intent = Add
+	m.Added = l.Version
+	m.IgnoreSpace = ignoreSpace
 	if ignoreSpace {
 		return nil
 	}

@@ -131,7 +131,10 @@ func (l draft) repair(g *Group, peers []Peer, o *Observed) {
 		case m.Removed != 0 || m.Intent.removes() || g.Move.involves(m.Node):
 			m.Step = 0
 		case m.Step != 0 && o.step(g.stepOf(m)).Done:
-			m.Step, m.Intent, m.IgnoreSpace, m.Established = 0, "", false, m.Established || m.Held == ""
+			m.Step = 0
+			m.Intent = ""
+			m.IgnoreSpace = false
+			m.Established = m.Established || m.Held == ""
 		case m.Step != 0:
 			isRejected := m.Held == "" && !g.accepts(r)
 			if o.Heard && (isRejected || o.isLost(g)) {
@@ -141,7 +144,9 @@ func (l draft) repair(g *Group, peers []Peer, o *Observed) {
 		case m.Intent == "" && isSoleInstance(peers, m, r.Instance):
 			m.Held = ""
 		case m.Held != r.Instance:
-			m.Step, m.Held, m.Replaced = l.Version, "", cmp.Or(otherInstances(peers, m.Node, r.Instance), m.Replaced)
+			m.Step = l.Version
+			m.Held = ""
+			m.Replaced = cmp.Or(otherInstances(peers, m.Node, r.Instance), m.Replaced)
 		}
 	}
 }

@@ -75,7 +75,9 @@ func (s space) fits(group, node string) bool { return s.size[group] <= s.roomOf(
 
 // shortages describes, by node, the targets that cannot take all their moves.
 func (s space) shortages(moves []Move) map[string]string {
-	need, groups, short := map[string]int64{}, map[string][]string{}, map[string]string{}
+	need := map[string]int64{}
+	groups := map[string][]string{}
+	short := map[string]string{}
 	for _, m := range moves {
 		need[m.To], groups[m.To] = need[m.To]+s.size[m.Group], append(groups[m.To], m.Group)
 	}

@@ -53,7 +53,11 @@ type keyring struct {
 func (r *keyring) set(keys Keys, source Source) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.keys, r.source, r.fetched, r.renewAt, r.fetching = keys, source, time.Time{}, time.Time{}, nil
+	r.keys = keys
+	r.source = source
+	r.fetched = time.Time{}
+	r.renewAt = time.Time{}
+	r.fetching = nil
 }
 
 func (r *keyring) current() Keys {
@@ -122,7 +126,9 @@ func (r *keyring) finish(done chan struct{}, keys Keys, err error) {
 	if err == nil && !keys.usable() {
 		err = errors.New("their source has returned keys that are empty or have expired")
 	}
-	r.fetching, r.fetched, r.failure = nil, time.Now(), err
+	r.fetching = nil
+	r.fetched = time.Now()
+	r.failure = err
 	if err != nil {
 		return
 	}

@@ -33,7 +33,9 @@ func (h History) Check(ctx context.Context, l Listing, quick bool) (d Damage, er
 		}
 		_, err := get(ctx, h.Store, name)
 		if unusable, ok := errors.AsType[*ObjectError](err); ok {
-			d.Objects, d.Corrupt, err = append(d.Objects, unusable), append(d.Corrupt, name), nil
+			d.Objects = append(d.Objects, unusable)
+			d.Corrupt = append(d.Corrupt, name)
+			err = nil
 		}
 		return err
 	}

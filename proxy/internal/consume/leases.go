@@ -120,7 +120,10 @@ func (k *leaseKeeper) changeLease(ctx context.Context, l lease, c leaseChange) (
 		return l.receipt, nil
 	}
 	r := l.receipt
-	r.StartOffset, r.PopTime, r.InvisibleTime, r.ReviveQueue = r.QueueOffset, changed.PopTime, changed.InvisibleTime, changed.ReviveQueue
+	r.StartOffset = r.QueueOffset
+	r.PopTime = changed.PopTime
+	r.InvisibleTime = changed.InvisibleTime
+	r.ReviveQueue = changed.ReviveQueue
 	return r, nil
 }
 

@@ -261,7 +261,9 @@ func entriesFor(route *client.Route, broker string, change protocol.LiteSubscrip
 		return []protocol.LiteSubscription{change}
 	}
 	here, elsewhere := change, change
-	here.LiteTopics, elsewhere.LiteTopics, elsewhere.OffsetOption = nil, nil, nil
+	here.LiteTopics = nil
+	elsewhere.LiteTopics = nil
+	elsewhere.OffsetOption = nil
 	for _, name := range change.LiteTopics {
 		if cmp.Or(brokers.HomeOf(route, name), broker) == broker {
 			here.LiteTopics = append(here.LiteTopics, name)

@@ -54,7 +54,9 @@ func (r *receive) takeMostUrgent(ctx context.Context) []received {
 	one, floor := *r, topicattr.LowestPriority
 	for _, broker := range r.others { // a tie goes to the named group, which changes from receive to receive
 		if level, answered := levels[broker]; answered && level > best {
-			one.broker, best, floor = broker, level, max(floor, best)
+			one.broker = broker
+			floor = max(floor, best)
+			best = level
 		} else if answered {
 			floor = max(floor, level)
 		}

@@ -21,7 +21,10 @@ func Delivery(m *message.Message) *pb.Message {
 	body := plainBody(m)
 	d.digest.Type, d.digest.Checksum = pb.DigestType_MD5, md5Hex(body)
 	d.topic.Name = ValidText(originalTopic(m.Topic, properties))
-	d.message.Topic, d.message.UserProperties, d.message.SystemProperties, d.message.Body = &d.topic, userProperties(properties), &d.system, body
+	d.message.Topic = &d.topic
+	d.message.UserProperties = userProperties(properties)
+	d.message.SystemProperties = &d.system
+	d.message.Body = body
 	return &d.message
 }
 

@@ -89,7 +89,10 @@ func (r *Reader) Next() (name string, size int64, err error) {
 	if h.Name == sumsName {
 		return "", 0, r.end()
 	}
-	r.name, r.sum, r.read, r.summed = h.Name, sha256.New(), 0, 0
+	r.name = h.Name
+	r.sum = sha256.New()
+	r.read = 0
+	r.summed = 0
 	return h.Name, h.Size, nil
 }
 

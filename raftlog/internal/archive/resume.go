@@ -31,7 +31,9 @@ func (r *Reader) Resume(bytes int64, m Mark) error {
 	if _, err := seeker.Seek(bytes, io.SeekCurrent); err != nil {
 		return err
 	}
-	r.read, r.summed, r.src.skipped = bytes, m.Bytes-bytes, bytes
+	r.read = bytes
+	r.summed = m.Bytes - bytes
+	r.src.skipped = bytes
 	for unused := make([]byte, 1<<20); r.src.skipped > 0; {
 		if _, err := r.tar.Read(unused[:min(int64(len(unused)), r.src.skipped)]); err != nil && r.src.skipped > 0 {
 			return damaged(err)

@@ -26,7 +26,9 @@ func (l *leader) beat(from raft.ServerID, h heartbeat) {
 	if from != l.id {
 		l.id, l.commit = from, 0
 	}
-	l.commit, l.next, l.contact = max(l.commit, h.commit), h.next, time.Now()
+	l.commit = max(l.commit, h.commit)
+	l.next = h.next
+	l.contact = time.Now()
 }
 
 // Leader returns the sender of the newest heartbeat, its commit index, and the end of its log.

@@ -43,7 +43,9 @@ func (n *Network) submit(a *raft.AppendEntriesRequest, received <-chan *raft.App
 		a.LeaderCommitIndex = min(a.LeaderCommitIndex, uint64(lastOf(a)))
 		select {
 		case t.consumer <- raft.RPC{Command: a, RespChan: answers}:
-			p.t, p.answers, p.last = t, answers, lastOf(a)
+			p.t = t
+			p.answers = answers
+			p.last = lastOf(a)
 			return p, next
 		case <-t.ctx.Done():
 			return p, next

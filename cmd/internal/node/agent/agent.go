@@ -119,11 +119,15 @@ func (a *Agent) Run(ctx context.Context, host Host) {
 // poll reports until done or the end of ctx. Failures are logged only if the node is joining or has a layout: a cluster
 // that never uses one may run an older release, or lack the catalog group's secret.
 func (a *Agent) poll(ctx context.Context, joining bool, done func() bool) {
-	pause, answered, warned := retryMin, time.Now(), false
+	pause := retryMin
+	answered := time.Now()
+	warned := false
 	for ctx.Err() == nil && !done() {
 		err := a.exchange(ctx, a.report())
 		if err == nil {
-			pause, answered, warned = retryMin, time.Now(), false
+			pause = retryMin
+			answered = time.Now()
+			warned = false
 			continue
 		}
 		if !warned && time.Since(answered) > layout.DownAfter && (joining || a.Layout() != nil) {
@@ -174,7 +178,9 @@ func (a *Agent) memberReport(group string) layout.MemberReport {
 		return r
 	}
 	s := b.Status()
-	r.Problem, r.LogStart, r.LogEnd = s.Raft.DiskFull, int64(s.Raft.FirstPosition), int64(s.Raft.NextPosition)
+	r.Problem = s.Raft.DiskFull
+	r.LogStart = int64(s.Raft.FirstPosition)
+	r.LogEnd = int64(s.Raft.NextPosition)
 	r.Instance = string(s.Raft.Self)
 	if s.Raft.UUID != "" {
 		r.Lineage = b.Node().Lineage()
@@ -183,7 +189,9 @@ func (a *Agent) memberReport(group string) layout.MemberReport {
 		for _, m := range s.Raft.Members {
 			r.Peers = append(r.Peers, layout.Peer{Node: m.ID.Name(), Instance: string(m.ID), Voter: m.Voter})
 		}
-		r.Term, r.Level, r.Voters = uint64(s.Raft.Term), s.Level, voters(s.Raft.Members)
+		r.Term = uint64(s.Raft.Term)
+		r.Level = s.Level
+		r.Voters = voters(s.Raft.Members)
 		r.MemberBytes, r.EmptyBytes = b.Node().MemberBytes(r.LogEnd-r.LogStart), b.Node().MemberBytes(0)
 	}
 	return r

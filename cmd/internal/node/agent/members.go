@@ -109,7 +109,9 @@ func (a *Agent) apply(ctx context.Context, l *layout.Layout, tasks tasks) (err e
 
 // restored returns layout.Report.Restored.
 func (a *Agent) restored() map[string]string {
-	fsys, running, lineages := a.options.FS, a.host.Groups(), map[string]string{}
+	fsys := a.options.FS
+	running := a.host.Groups()
+	lineages := map[string]string{}
 	names, _ := fsys.List(a.options.Dir) // the next report tries again
 	for _, name := range names {
 		dir := path.Join(a.options.Dir, name)
@@ -126,7 +128,9 @@ func (a *Agent) restored() map[string]string {
 // deleteData deletes the directory of a member that was removed from the log of a lineage. Data of another lineage may
 // be the only copy, and is set aside.
 func (a *Agent) deleteData(group, lineage string) error {
-	fsys, dir, trash := a.options.FS, path.Join(a.options.Dir, group), path.Join(a.options.Dir, trashDir)
+	fsys := a.options.FS
+	dir := path.Join(a.options.Dir, group)
+	trash := path.Join(a.options.Dir, trashDir)
 	if err := fsys.RemoveAll(trash); err != nil {
 		return err
 	}

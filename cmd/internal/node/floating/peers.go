@@ -95,7 +95,9 @@ func (ps *peers) follow(ctx context.Context, p *peer) {
 	for first, refused := true, false; ctx.Err() == nil; first = false {
 		stream, hangUp := context.WithCancel(ctx)
 		ps.mu.Lock()
-		p.stream, p.hangUp, p.silence = stream, hangUp, 0
+		p.stream = stream
+		p.hangUp = hangUp
+		p.silence = 0
 		ps.mu.Unlock()
 		err := ps.receive(stream, p)
 		if stream.Err() != nil {

@@ -96,7 +96,9 @@ type Node struct {
 // New reads the node's identity, or makes a new one. It writes nothing.
 func New(o Options) *Node {
 	n := &Node{options: o, started: time.Now().UnixNano(), writing: wait.NewLock()}
-	n.surveys.turn, n.users.turn, n.standby.looking = wait.NewLock(), wait.NewLock(), wait.NewLock()
+	n.surveys.turn = wait.NewLock()
+	n.users.turn = wait.NewLock()
+	n.standby.looking = wait.NewLock()
 	var err error
 	if n.stored, err = nodefile.Read(o.FS, o.Dir); err != nil {
 		o.Logger.Warn("cannot read the node's identity; it gets a new node id", "error", err)
@@ -168,10 +170,14 @@ func (n *Node) Identify(r *layout.Report) {
 	}
 	n.record(ofData)
 	id := n.id.Load()
-	r.Cluster, r.NodeID, r.Started = id.Cluster, id.NodeID, n.started
+	r.Cluster = id.Cluster
+	r.NodeID = id.NodeID
+	r.Started = n.started
 	r.Duplicate = n.duplicate.refused.Load() || n.duplicate.displaced.Load()
 	if n.layout() == nil {
-		r.ID, r.Version, r.Cached = "", 0, nil
+		r.ID = ""
+		r.Version = 0
+		r.Cached = nil
 	}
 }
 

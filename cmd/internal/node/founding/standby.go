@@ -89,7 +89,9 @@ func (n *Node) readBucket(ctx context.Context, v *bucketView) error {
 		return err
 	}
 
-	restorable, backedUp, retired := map[string]time.Time{}, map[string]bool{}, map[string]time.Time{}
+	restorable := map[string]time.Time{}
+	backedUp := map[string]bool{}
+	retired := map[string]time.Time{}
 	for _, g := range n.config().Brokers {
 		archives, err := backup.Archives(ctx, n.standby.store, g.Name)
 		if err != nil {

@@ -101,7 +101,9 @@ func (n *Node) survey(ctx context.Context) *survey {
 	}
 	number := n.surveys.begun.Add(1)
 	s := &surveyor{node: n, config: n.config(), asked: map[contact]bool{}}
-	s.nodes, s.registered, s.reserved = []description{n.describe()}, map[string]string{}, map[string]string{}
+	s.nodes = []description{n.describe()}
+	s.registered = map[string]string{}
+	s.reserved = map[string]string{}
 	s.visit(ctx, contactsOf(s.config))
 	s.visit(ctx, contactsOf(s.config.WithLayout(nil))) // the layout may be outdated
 	for _, address := range s.config.Namesrv.Addrs {

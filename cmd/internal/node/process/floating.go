@@ -154,7 +154,9 @@ func (f *floatingService) currentNodes() []floating.Node {
 // health counts a member as serving while it knows a leader, and for the time of an election after that. A node is
 // ready once its members have recovered and one of them serves.
 func (f *floatingService) health() floating.Health {
-	h, all, recovering := floating.Health{Serving: map[string]bool{}}, f.members.list(), false
+	h := floating.Health{Serving: map[string]bool{}}
+	all := f.members.list()
+	recovering := false
 	for _, m := range all {
 		g, st := m.group, m.Status()
 		if !st.Recovered && st.Raft.State != "waiting" && !m.failed() {

@@ -107,12 +107,16 @@ func (m *member) open() (err error) {
 			in.close()
 		}
 	}()
+
 	o, err := brokerOptions(&p.current().Config, g, m.node)
 	if err != nil {
 		return err
 	}
-	o.OnLimit, o.IsBrokerHost, o.AdminAdvice = p.refusals.noteConnection, p.namedHosts.Has, p.adminAdvice()
+	o.OnLimit = p.refusals.noteConnection
+	o.IsBrokerHost = p.namedHosts.Has
+	o.AdminAdvice = p.adminAdvice()
 	o.Transactions.SenderSilenceCounts = setsCheckMax(p.current(), g.Name)
+
 	listeners := map[string]net.Listener{}
 	for _, at := range m.ports() {
 		ln, err := p.listen(at.name, at.address)
@@ -121,13 +125,20 @@ func (m *member) open() (err error) {
 		}
 		listeners[at.name], in.listeners = ln, append(in.listeners, ln)
 	}
-	o.Listener, o.VIPListener, o.Raft.Listener = listeners["client."+g.Name], listeners["vip."+g.Name], listeners["raft."+g.Name]
+	o.Listener = listeners["client."+g.Name]
+	o.VIPListener = listeners["vip."+g.Name]
+	o.Raft.Listener = listeners["raft."+g.Name]
+
 	o.FS, o.WallClock = cmp.Or(p.machine.Disk, o.FS), p.machine.Clock
 	o.Catalog.StartsOpen = func() bool { return p.lastRead().Admin.AnonymousClients }
 	o.Tier.Store, o.Raft.Space.Accounts = p.tierStore, &p.disks
-	o.Raft.Secrets, o.Catalog.Secrets, o.RegisterSecrets = p.raftSecrets(g.Name), p.raftSecrets(o.Catalog.Group), p.nameServerSecrets()
+	o.Raft.Secrets = p.raftSecrets(g.Name)
+	o.Catalog.Secrets = p.raftSecrets(o.Catalog.Group)
+	o.RegisterSecrets = p.nameServerSecrets()
 	o.Host.OtherGroups = func() []broker.OtherGroup { return p.otherGroups(g.Name, m.node) }
-	o.Dial, o.Raft.Dial, o.Raft.ElectionOffset = p.dial(), p.dial(), m.placement().electionOffset
+	o.Dial = p.dial()
+	o.Raft.Dial = p.dial()
+	o.Raft.ElectionOffset = m.placement().electionOffset
 	o.Raft.Room, o.Raft.ForgetAddresses = p.room, p.config.Readdressed
 	if p.certificates != nil && p.config.TLS.BetweenNodes {
 		o.Raft.CertificatesVersion = p.certificates.Version
@@ -149,10 +160,12 @@ func (m *member) open() (err error) {
 		"node_type": "broker",
 		"node_id":   g.Name,
 	}, p.rocketMQMetrics)
+
 	if in.broker, err = broker.New(o); err != nil {
 		return err
 	}
 	in.sampler = broker.NewSampler(in.broker)
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.mu.reloaded != nil {

@@ -16,7 +16,9 @@ func (p *process) settings() []console.Setting {
 	for _, s := range read.Settings() {
 		now := console.Setting{Key: s.Key, Value: s.Value, Origin: s.Origin}
 		if old := started[s.Key]; old.Value != s.Value && !p.reloader.takenOver(s.Key) {
-			now.Value, now.Origin, now.Waits = old.Value, old.Origin, s.Value
+			now.Value = old.Value
+			now.Origin = old.Origin
+			now.Waits = s.Value
 		}
 		all = append(all, now)
 	}

@@ -134,7 +134,9 @@ func (p *PlainClients) Allow(allowed bool) {
 	p.mu.Lock()
 	if p.allowed != allowed {
 		ended, p.since = p.open, time.Now()
-		p.allowed, p.open, p.clients = allowed, nil, map[[2]string]*PlainClient{}
+		p.allowed = allowed
+		p.open = nil
+		p.clients = map[[2]string]*PlainClient{}
 	}
 	p.mu.Unlock()
 	for _, c := range ended {
