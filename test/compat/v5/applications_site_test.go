@@ -125,12 +125,7 @@ func (s *site) upgradeTo(t *testing.T, binary string) {
 	}
 }
 
-func (s *site) awaitHealth(t *testing.T) {
-	eventually(t, func() error {
-		_, err := s.command(nil, "cluster", "status")
-		return err
-	})
-}
+func (s *site) awaitHealth(t *testing.T) { s.repeat(t, "cluster", "status") }
 
 // endpointsFor returns the addresses to which the client of a row may connect.
 func (s *site) endpointsFor(r row) []string {
@@ -156,11 +151,13 @@ func (s *site) command(input []byte, args ...string) ([]byte, error) {
 	return out, nil
 }
 
-func (s *site) must(t *testing.T, input []byte, args ...string) {
+// repeat runs an idempotent command until it succeeds.
+func (s *site) repeat(t *testing.T, args ...string) {
 	t.Helper()
-	if _, err := s.command(input, append(args, "--timeout", settle.String())...); err != nil {
-		t.Fatal(err)
-	}
+	eventually(t, func() error {
+		_, err := s.command(nil, args...)
+		return err
+	})
 }
 
 // produce sends jobs, and spreads their keys evenly over the broker groups and queues.
@@ -170,7 +167,9 @@ func (s *site) produce(t *testing.T, topic string, jobs []job) {
 	for _, j := range jobs {
 		input = fmt.Appendf(input, line, j.body(), brokerName(j.key%siteGroups), j.key/siteGroups%siteQueues, j.key)
 	}
-	s.must(t, input, "topic", "produce", topic, "--input", "json", "--keep-queue")
+	if _, err := s.command(input, "topic", "produce", topic, "--input", "json", "--keep-queue", "--timeout", settle.String()); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // checkNoLag returns nil if a consumer group has acknowledged all its messages.

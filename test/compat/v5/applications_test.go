@@ -140,8 +140,8 @@ func (a *app) start(t *testing.T, turns chan struct{}) {
 	turns <- struct{}{}
 	endTurn := sync.OnceFunc(func() { <-turns })
 	defer endTurn()
-	a.site.must(t, nil, "topic", "create", a.name, "--queues", fmt.Sprint(siteQueues))
-	a.site.must(t, nil, "group", "create", a.name, "--start", "first", fmt.Sprint("--ordered=", a.order == ordered))
+	a.site.repeat(t, "topic", "create", a.name, "--queues", fmt.Sprint(siteQueues))
+	a.site.repeat(t, "group", "create", a.name, "--start", "first", fmt.Sprint("--ordered=", a.order == ordered))
 	a.link = startLink(t, a.site.endpointsFor(a.row))
 	a.addInstance(t)
 	endTurn()
