@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker"
+	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/test/simcluster"
@@ -204,6 +205,7 @@ func TestDelayedMessagesLeaveFullDisks(t *testing.T) {
 			}
 		}},
 		"written with a larger boundary_size": {oneMember, func(c *cluster) {
+			c.configure(func(o *broker.Options) { o.Raft.Level = state.LevelHardening }) // carrying would keep the disk from filling
 			c.setInterval(8 * mib)
 			c.start()
 			c.Must(c.send(c.Groups[0], twoMinutes))
