@@ -29,8 +29,11 @@ type GroupSummary struct {
 	Backlog     offset.Backlog `json:"backlog,omitzero"`
 	Abandoned   int64          `json:"abandoned,omitempty"`
 	Paused      bool           `json:"paused,omitempty"` // in any broker group
-	// LastUsed is its latest use, or that of a reader of its retries or dead letters. It is zero if none is known.
+	// LastUsed is the latest use of any of its subscriptions. It is zero if none has recorded one.
 	LastUsed time.Time `json:"last_used,omitzero"`
+	// LastNeeded also covers the uses that are not replicated yet, and the readers of its retries and dead letters.
+	// Release 0.11 does not report it.
+	LastNeeded time.Time `json:"last_needed,omitzero"`
 }
 
 func (s GroupSummary) plus(o GroupSummary) GroupSummary {
@@ -43,6 +46,9 @@ func (s GroupSummary) plus(o GroupSummary) GroupSummary {
 	s.DeadLetters += o.DeadLetters
 	s.Abandoned += o.Abandoned
 	s.Paused = s.Paused || o.Paused
+	if o.LastNeeded.After(s.LastNeeded) {
+		s.LastNeeded = o.LastNeeded
+	}
 	if o.LastUsed.After(s.LastUsed) {
 		s.LastUsed = o.LastUsed
 	}

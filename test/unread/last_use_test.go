@@ -14,7 +14,7 @@ import (
 func (c *cluster) unusedFor() time.Duration {
 	var sums map[string]admin.GroupSummary
 	c.Must(admin.LeaderAt(c.Client, c.g.Leader().Address).InvokeJSON(c.Ctx, admin.CodeGroupSummaries, nil, []string{consumers}, &sums))
-	return time.Since(sums[consumers].LastUsed)
+	return time.Since(sums[consumers].LastNeeded)
 }
 
 func (c *cluster) pull(group string, q client.Queue) {

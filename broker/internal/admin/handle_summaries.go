@@ -52,7 +52,7 @@ func (a *summaries) serve(r *rpc.Request) error {
 		}
 		if !slices.ContainsFunc(topics, isHidden) && !isHidden(message.DLQTopic(group)) {
 			s := a.summarize(group, topics)
-			s.LastUsed = a.lastUse(group, subscribers)
+			s.LastNeeded = a.lastNeed(group, subscribers)
 			all[group] = s
 		}
 	}
@@ -64,7 +64,7 @@ func (a *summaries) serve(r *rpc.Request) error {
 }
 
 func (a *summaries) summarize(group string, topics []string) admin.GroupSummary {
-	s := admin.GroupSummary{Abandoned: a.backlog.Abandoned(group)}
+	s := admin.GroupSummary{Abandoned: a.backlog.Abandoned(group), LastUsed: a.recordedUse(group)}
 	if g := a.state.Group(group); g != nil {
 		s.Paused = !g.ConsumeEnable
 	}
@@ -99,23 +99,26 @@ func (a *summaries) addLag(s *admin.GroupSummary, group string, t *state.Topic) 
 	}
 }
 
-// lastUse returns when a consumer group was last used, or another that reads its retries or dead letters. It is the
-// zero time if no use is known.
-func (a *summaries) lastUse(group string, subscribers map[string][]string) (latest time.Time) {
-	for _, user := range slices.Concat([]string{group}, subscribers[message.RetryTopic(group)], subscribers[message.DLQTopic(group)]) {
-		if message.IsSystemGroup(user) && user != group { // tools share these, so their use says nothing about one topic
-			continue
-		}
-		rec := a.backlog.LatestSubscription(user)
-		if rec.Status == subscription.Active {
-			return time.Now()
-		}
-		if recorded := time.UnixMilli(rec.LastUsed); rec.LastUsed > 0 && recorded.After(latest) {
-			latest = recorded
-		}
-		if seen := a.clients.LastUses.Of(user); seen.After(latest) {
-			latest = seen
-		}
+// recordedUse returns the replicated last use of a consumer group: now if one of its subscriptions is active, and the
+// zero time if none has recorded a use.
+func (a *summaries) recordedUse(group string) time.Time {
+	switch rec := a.backlog.LatestSubscription(group); {
+	case rec.Status == subscription.Active:
+		return time.Now()
+	case rec.LastUsed > 0:
+		return time.UnixMilli(rec.LastUsed)
 	}
-	return latest
+	return time.Time{}
+}
+
+// lastNeed returns the last known use of a consumer group, or of another that reads its retries or dead letters.
+func (a *summaries) lastNeed(group string, subscribers map[string][]string) time.Time {
+	readers := slices.Concat(subscribers[message.RetryTopic(group)], subscribers[message.DLQTopic(group)])
+	readers = slices.DeleteFunc(readers, message.IsSystemGroup) // tools share these, so their use says nothing about one topic
+
+	var uses []time.Time
+	for _, name := range append(readers, group) {
+		uses = append(uses, a.recordedUse(name), a.clients.LastUses.Of(name))
+	}
+	return slices.MaxFunc(uses, time.Time.Compare)
 }

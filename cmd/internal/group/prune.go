@@ -146,7 +146,7 @@ func (p *pruner) findIdle(ctx context.Context, c *cluster, names []string) (foun
 		case len(s.Clients) > 0 || s.Paused:
 		case s.LastUsed.IsZero():
 			found.Unknown = append(found.Unknown, name)
-		case time.Since(s.LastUsed) >= p.idle:
+		case time.Since(s.LastUsed) >= p.idle && time.Since(s.LastNeeded) >= p.idle:
 			found.Groups = append(found.Groups, idleGroup{summaryOf(name, s), s.LastUsed})
 		}
 	}
