@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -138,13 +139,18 @@ func (p *PullConsumer) suggest(q Queue, id int64) {
 	p.replica[q] = id
 }
 
+// limit returns Max, or its default.
+func (r *PullRequest) limit() int32 {
+	if r.Max <= 0 {
+		return 32
+	}
+	return r.Max
+}
+
 func (p *PullConsumer) command(r *PullRequest, id int64) *remoting.Command {
 	h := &protocol.PullMessageHeader{
 		ConsumerGroup: p.group, Topic: r.Queue.Topic, QueueID: r.Queue.ID, QueueOffset: int64(r.Offset),
-		MaxMsgNums: r.Max, SubVersion: r.SubVersion, ExpressionType: "TAG",
-	}
-	if h.MaxMsgNums <= 0 {
-		h.MaxMsgNums = 32
+		MaxMsgNums: r.limit(), SubVersion: r.SubVersion, ExpressionType: "TAG",
 	}
 	if r.Commit >= 0 && id == leaderID { // followers store no offsets (clients clear the bit themselves)
 		h.SysFlag |= protocol.PullCommitOffset
@@ -189,6 +195,9 @@ func (p *PullConsumer) result(r *PullRequest, addr string, resp *remoting.Comman
 		messages, err := decodeMessages(resp.Body, r.AsStored)
 		if err != nil {
 			return PullResult{}, fmt.Errorf("pull of %v at %d from %s: %w", r.Queue, r.Offset, addr, err)
+		}
+		if slices.ContainsFunc(messages, isInnerBatch) {
+			messages, out.Next = unwrapBatches(messages, r.Offset, out.Next, int(r.limit()))
 		}
 		f := parseFilter(Subscription{Tags: r.Tags}, 0)
 		for _, m := range messages {
