@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/topics"
+	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/race"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -58,6 +59,7 @@ func TestDelayedMessagesLeaveAFullDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newTestGroup(t, 1, func(o *Options) {
 			o.DiskFreeMin, o.BoundaryBytes, o.Raft.ReserveBytes, o.Raft.SegmentBytes = 32<<20, 1<<20, 16<<20, 1<<20
+			o.Raft.Level = state.LevelHardening // from the next level on, the message is carried and the disk does not fill
 		})
 		g.leader()
 		g.send(0, "T", 1, "DELAY\x015\x02", "later", protocol.Success) // 1 min
