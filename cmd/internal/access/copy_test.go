@@ -81,8 +81,8 @@ func TestCopyAndImportReplaceNothingUnsaidAndLockNobodyOut(t *testing.T) {
 		{copyUsers + " shop", 0, "exists +0 +it keeps its rules"},
 		{"acl delete shop --all" + asAdmin, 0, ""},
 		{copyUsers + " shop -o json", 0, `"rules_added": 1`},
-		{"acl import DIR/password.yml" + asAdmin, 0, "admin is not imported.*user taken exists"},
-		{"acl import DIR/demotion.yml" + asAdmin, 0, "admin is not imported"},
+		{"acl import DIR/password.yml" + asAdmin, 1, "user taken exists.*admin is not imported"},
+		{"acl import DIR/demotion.yml" + asAdmin, 1, "admin is not imported"},
 		{"acl import DIR/same.yml" + asAdmin, 0, "1 users imported"},
 		{"user list" + asAdmin, 0, "admin +Super.*taken +Super"},
 	} {

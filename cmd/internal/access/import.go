@@ -2,6 +2,7 @@ package access
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -24,7 +25,7 @@ func newImport(env command.Environment) *cobra.Command {
 		Long: `Create a user for each account of RocketMQ 4, with the password and the permissions that RocketMQ 4.9.8 reads from the files. The command lists every
 difference, such as addresses that needed no password and requests that RocketMQ did not check.
 Run it again after changing a file: it replaces the rules for topics and consumer groups of the file's accounts, and leaves other users unchanged.
-It names the users that it replaces, and skips an account that would change your own password or make you a normal user.`,
+It names the users that it replaces. It skips an account that would change your own password or make you a normal user, and then exits with 1.`,
 		Example: "  raftmq acl import conf/plain_acl.yml --dry-run\n  raftmq acl import conf/plain_acl.yml conf/acl/*.yml",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			accounts, err := f.read(cmd, args)
@@ -43,7 +44,11 @@ It names the users that it replaces, and skips an account that would change your
 			for i := range accounts {
 				result.Users = append(result.Users, accounts[i].AccessKey)
 			}
-			return command.PrintJSON(cmd, result)
+			if result.Skipped != "" {
+				err = fmt.Errorf("account %s is not imported, because it would change the password or type of your own user; "+
+					"use raftmq user update, or import it as another super user", command.Plain(result.Skipped))
+			}
+			return errors.Join(command.PrintJSON(cmd, result), err)
 		},
 	}
 
@@ -116,8 +121,6 @@ func (f *flags) compare(ctx context.Context, cmd *cobra.Command, l *leaders, acc
 		isDemoted := was == admin.UserTypes[true] && !a.Admin
 		if isCaller && (isDemoted || a.SecretKey != caller.SecretKey) {
 			result.Skipped = a.AccessKey
-			fmt.Fprintf(cmd.ErrOrStderr(), "warning: account %s is not imported, because it would change the password or type of your own user; "+
-				"import it as another super user\n", command.Plain(a.AccessKey))
 			continue
 		}
 		if exists {
