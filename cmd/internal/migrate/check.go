@@ -82,6 +82,19 @@ func (m *Mirror) CheckOld(ctx context.Context) (*Check, error) {
 	return c, nil
 }
 
+// checkFinished is CheckOld after Finish, which has passed that check and deleted the record of what was copied.
+func (m *Mirror) checkFinished(ctx context.Context) (*Check, error) {
+	old, err := read(ctx, m.from, true)
+	if err != nil {
+		return nil, fmt.Errorf("the old cluster: %w", err)
+	}
+	c, err := m.checkClients(ctx, sideOld, old)
+	if err == nil {
+		c.Unseen = append(c.Unseen, "messages that were sent to it after --finish")
+	}
+	return c, err
+}
+
 // checkClients begins a check of the cluster that m reads. The clients come first, so that the later steps see what one
 // sends before it leaves.
 func (m *Mirror) checkClients(ctx context.Context, side string, brokers []broker) (*Check, error) {

@@ -172,6 +172,9 @@ func (l *leftovers) countQueue(ctx context.Context, q client.Queue, next map[str
 	var failure error
 	err := scan(ctx, l.back.census.reader, q, from, end, func(m *message.Message) bool {
 		original, at, isSafe := originalOf(m)
+		if original.Topic != q.Topic && !message.IsRetryTopic(q.Topic) && !message.IsDLQTopic(q.Topic) {
+			isSafe = false // an application has sent a new message with the properties of a copy
+		}
 		mayExpire := hasNoReader && original.Topic == q.Topic // as it would have without a migration
 		if isSafe && !mayExpire {
 			isSafe, failure = l.oldHas(ctx, original, at)

@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"client"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
+	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 	"github.com/raftmq/raftmq/test/harness"
 )
@@ -85,6 +87,33 @@ func TestWhetherAClusterCanBeStopped(t *testing.T) {
 	new.sendPending("T")
 	new.holdsMessages("moved", "unsubscribed")
 	wantNeeds(t, old, new, ignoring, "client 0", "unread 1", "open_transactions 1", "timed 1", "delay_levels 2")
+}
+
+func TestAForwardedMessageIsNoCopy(t *testing.T) {
+	old, new := startTwo(t)
+	old.create("T", "moved")
+	old.send("T", "1")
+	old.reads("moved", "T", 0)
+	once(t, old.Client, new.Client)
+
+	origin, _ := message.Property(new.unread("moved", "T")[0].Properties, PropertyOrigin)
+	new.create("U")
+	forwarded := &client.Message{Topic: "U", Body: []byte("2"), Properties: map[string]string{PropertyOrigin: origin}}
+	_, err := new.NewProducer(client.ProducerOptions{}).Send(t.Context(), forwarded)
+	harness.Must(t, err)
+	wantNeeds(t, old, new, "new", "unread 1")
+}
+
+func TestTheOldClusterCanBeCheckedAfterTheFinish(t *testing.T) {
+	old, new := startTwo(t)
+	old.create("T", "stayed")
+	once(t, old.Client, new.Client)
+	harness.MustRun(t, "migrate", "--from", old.namesrv, "--to", new.namesrv, "--finish")
+	wantNeeds(t, old, new, "old")
+
+	old.send("T", "1")
+	old.holdsMessages("stayed", "T")
+	wantNeeds(t, old, new, "old", "client 0")
 }
 
 func TestWhatCannotBeCountedKeepsTheOldCluster(t *testing.T) {

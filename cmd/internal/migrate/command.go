@@ -179,6 +179,9 @@ func (o *options) runCheck(ctx context.Context, cmd *cobra.Command, m *Mirror, l
 		check = m.CheckNew
 	}
 	c, err := check(ctx)
+	if errors.Is(err, ErrFinished) {
+		c, err = m.checkFinished(ctx)
+	}
 	if err != nil {
 		return explain(err, login)
 	}
