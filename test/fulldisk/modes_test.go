@@ -117,3 +117,20 @@ func TestSendsResumeBehindUnreadMessagesInLongIntervals(t *testing.T) {
 		}
 	}
 }
+
+func TestLongCopiesRefuseNoSendWhileConsumersKeepUp(t *testing.T) {
+	const diskBytes = 48 * mib
+	simulate(t, simcluster.Options{Layout: simcluster.Shared(3, 3)}, func(c *cluster) {
+		c.keepUnread = false
+		c.setInterval(diskBytes)
+		p := c.startPromise(diskBytes)
+		p.sendUnread(diskBytes / 5)
+
+		c.keepUnread = true
+		c.Reload()
+		p.traffic(diskBytes)
+		if p.longestPause > 0 {
+			c.T.Errorf("sends were refused for %v", p.longestPause)
+		}
+	})
+}

@@ -13,8 +13,9 @@ import (
 //
 //  1. Long copies begin as soon as a disk is short of space, whether or not they free any. Their messages then lie in
 //     short intervals before the room is gone.
-//  2. The logs of a disk make long copies in turn. Their leaders may be on different nodes, so a leader first announces
-//     a claim (diskspace.Needs.LongCopy). If several do that at once, all but the largest claim are withdrawn.
+//  2. The logs of a disk make long copies in turn, unless it has room for all at once. Their leaders may be on
+//     different nodes, so a leader first announces a claim (diskspace.Needs.LongCopy). If several do that together, all
+//     but the largest claim are withdrawn.
 //  3. Sends and the other logs' carrying leave the room that is claimed.
 
 const (
@@ -64,11 +65,19 @@ func (v *LogView) otherClaim() (bytes int64) {
 	return bytes
 }
 
+// hasRoomForAllLogs reports whether each log of a disk could copy size bytes without touching what is set aside.
+func (v *LogView) hasRoomForAllLogs(size int64) bool {
+	d := v.disks[0]
+	return d.free-d.reserve-v.headroomBytes >= size*int64(1+len(d.otherLogs))
+}
+
 // takeTurn reports whether the copies that free the oldest segment may begin, which take size bytes. Otherwise it may
 // announce a claim, so that they can in a later round.
 func (t *Cleaner) takeTurn(l Limits, v *LogView, size int64) bool {
 	c, other := &t.long, v.otherClaim()
-	if !l.hasFixedRoom(v) || (c.claim == 0 && size <= t.ownRoom()) {
+	isShared := slices.ContainsFunc(v.disks, func(d disk) bool { return len(d.otherLogs) > 0 })
+	needsNoTurn := size <= t.ownRoom() || (isShared && v.hasRoomForAllLogs(size))
+	if !l.hasFixedRoom(v) || (c.claim == 0 && needsNoTurn) {
 		return t.headroom.Allows(t.front.Begin, int(size+other))
 	}
 	if (other > 0 && other >= c.claim) || !t.headroom.Allows(t.front.Begin, int(size)) {
@@ -83,7 +92,6 @@ func (t *Cleaner) takeTurn(l Limits, v *LogView, size int64) bool {
 		c.claim = size + rand.Int64N(claimJitter)
 		_, _ = t.view() // announces the claim; the next round logs an error
 	}
-	isShared := slices.ContainsFunc(v.disks, func(d disk) bool { return len(d.otherLogs) > 0 })
 	return !isShared || (other == 0 && time.Since(c.claimedAt) >= claimTime)
 }
 
