@@ -30,6 +30,8 @@ func TestAWholeTopicIsSearched(t *testing.T) {
 	p.holds(`/found 2\d\d\./.test(document.body.innerText)`)
 	search("SQL92 expression", "region =")
 	p.reads("invalid search")
+	p.visit("/topics/sales?from=2200-01-01T00:00:00Z")
+	p.reads("The time range begins in the future.")
 	search("Contains text", "order 1017")
 	if *haystack > 0 {
 		p.press("Stop")

@@ -87,6 +87,7 @@ export function MessageBrowser(props: { topic: string }) {
           <Checkbox label={t("liveTail")} checked={live} set={setLive} />
         </form>
       </Card>
+      {scans && Date.parse(from) > Date.now() && <Notice tone="warning">{t("rangeInFuture")}</Notice>}
       <Results where={where} key={`${where} ${searches} ${shown}`} format={format} notes={notes} empty={empty} />
     </>
   );
@@ -172,8 +173,8 @@ function MessageTable(props: ResultProps & { messages?: InGroup<Message>[]; fail
             ...brokerGroup,
             { name: t("queue"), value: (m) => m.queue, kind: "number" },
             { name: t("offset"), value: (m) => m.offset, kind: "number" },
-            { name: t("keys"), value: (m) => m.keys, show: (m) => <span class="clip">{m.keys || "–"}</span> },
-            { name: t("tag"), value: (m) => m.tag, show: (m) => <span class="clip">{m.tag || "–"}</span> },
+            { name: t("keys"), value: (m) => m.keys, show: (m) => <span class="clip" title={m.keys}>{m.keys || "–"}</span> },
+            { name: t("tag"), value: (m) => m.tag, show: (m) => <span class="clip" title={m.tag}>{m.tag || "–"}</span> },
             { name: t("producer"), value: (m) => m.sender },
             { name: t("body"), show: (m) => (format ? <pre class="short">{formatBody(m, format)}</pre> : <MatchOrExcerpt of={m} />), kind: "prose" },
           ]}

@@ -92,6 +92,13 @@ export function FormDialog(props: FormDialogProps) {
   const action = useAction();
   const { preview } = props;
   const staysOpen = "result" in props;
+  const form = useRef<HTMLFormElement>(null);
+  const wasBusy = useRef(false);
+  useLayoutEffect(() => {
+    // The buttons are always visible, but an action's error or result may be below the edge of a long dialog.
+    if (wasBusy.current) form.current?.scrollIntoView({ block: "end" });
+    wasBusy.current = action.busy;
+  }, [action.busy]);
   const submit = (e: Event) => {
     e.preventDefault();
     action.run(async () => {
@@ -101,7 +108,7 @@ export function FormDialog(props: FormDialogProps) {
   };
   return (
     <Dialog title={props.title} close={props.close} class={props.wide ? "wide" : undefined}>
-      <form class="stack" onSubmit={submit}>
+      <form ref={form} class="stack" onSubmit={submit}>
         {props.children}
         <ErrorNotice failure={action.failure} />
         {!action.failure && props.result}

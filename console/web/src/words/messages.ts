@@ -23,6 +23,7 @@ export const messages = {
     "A search leaves out expired messages, and delayed, scheduled and half messages that are still pending.",
     "查找范围不包括已过期的消息，以及仍在等待的延迟消息、定时消息和半消息。",
   ],
+  rangeInFuture: ["The time range begins in the future. Choose an earlier date.", "时间范围的起点在未来，请选择更早的日期。"],
   stopSearch: ["Stop", "停止"],
   continueSearch: ["Continue", "继续"],
   noMatchYet: ["No match so far", "暂未找到匹配的消息"],
