@@ -23,11 +23,13 @@ generate:
 # VERSION=0.9.1 gives them another version than that of the source, ARCH=amd64 leaves the other architecture out.
 # DESKTOP= leaves out the archives for macOS and Windows.
 # ROCKETMQ_IMAGE= leaves out the image for RocketMQ's compose files. It is made if debian-archive-keyring is installed.
+# The Go of deploy/pack/go-version builds them, unless GOTOOLCHAIN names another, such as "local".
+TOOLCHAIN = $(patsubst auto,go$(shell cat deploy/pack/go-version),$(shell go env GOTOOLCHAIN))
 ROCKETMQ_IMAGE ?= $(wildcard /usr/share/keyrings/debian-archive-keyring.gpg)
 ARCH = amd64 arm64
 DESKTOP = darwin/amd64 darwin/arm64 windows/amd64
 packages:
-	go run -C deploy/pack . -version "$(VERSION)" -arch "$(ARCH)" -desktop "$(DESKTOP)" $(if $(ROCKETMQ_IMAGE),-rocketmq-image) -out "$(CURDIR)/dist"
+	GOTOOLCHAIN=$(TOOLCHAIN) go run -C deploy/pack . -version "$(VERSION)" -arch "$(ARCH)" -desktop "$(DESKTOP)" $(if $(ROCKETMQ_IMAGE),-rocketmq-image) -out "$(CURDIR)/dist"
 
 # The manual as a searchable site in dist/site. Needs Python.
 docs:

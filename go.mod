@@ -2,8 +2,6 @@ module github.com/raftmq/raftmq
 
 go 1.26.0
 
-toolchain go1.26.12
-
 require (
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0
 	github.com/agext/levenshtein v1.2.1

@@ -23,7 +23,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-go@v5.5.0
         with:
-          go-version-file: go.mod
+          go-version-file: deploy/pack/go-version
       - run: scripts/vulncheck.sh latest
       - run: sudo apt-get update && sudo apt-get install -y debian-archive-keyring
       - run: make packages VERSION="${GITHUB_REF_NAME#v}"

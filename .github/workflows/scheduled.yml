@@ -21,5 +21,5 @@ jobs:
       - uses: actions/checkout@v4.2.2
       - uses: actions/setup-go@v5.5.0
         with:
-          go-version-file: go.mod
+          go-version-file: deploy/pack/go-version
       - run: scripts/vulncheck.sh latest
