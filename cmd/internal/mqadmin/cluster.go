@@ -57,14 +57,16 @@ func (c *call) change(ctx context.Context, op admin.Operation, before, after str
 	return errors.Join(err, client.JoinFailures(len(results), results.Errors()))
 }
 
-// groups are the broker groups of the cluster -c, of all without it. None is an error.
+var errNoBroker = errors.New("no broker")
+
+// groups are the broker groups of the cluster -c, of all without it. None is errNoBroker.
 func (c *call) groups(ctx context.Context) ([]client.ClusterBroker, error) {
 	groups, err := c.admin.Cluster(ctx, c.text('c', ""))
 	if err != nil {
 		return nil, err
 	}
 	if len(groups) == 0 {
-		return nil, fmt.Errorf("no broker of cluster %q is registered; see: mqadmin clusterList", c.text('c', ""))
+		return nil, fmt.Errorf("%w of cluster %q is registered; see: mqadmin clusterList", errNoBroker, c.text('c', ""))
 	}
 	slices.SortStableFunc(groups, func(a, b client.ClusterBroker) int { return cmp.Compare(a.Cluster, b.Cluster) })
 	return groups, nil
@@ -95,8 +97,14 @@ const (
 )
 
 // clusterList prints a line for every member, also for one that does not answer, which the error then names.
+// An empty list is no error, as in RocketMQ: compose files check a NameServer with it before they start a broker.
 func clusterList(ctx context.Context, c *call) error {
-	return repeatAtInterval(ctx, c, func() error { return listMembers(ctx, c) })
+	return repeatAtInterval(ctx, c, func() error {
+		if err := listMembers(ctx, c); !errors.Is(err, errNoBroker) {
+			return err
+		}
+		return nil
+	})
 }
 
 func listMembers(ctx context.Context, c *call) error {

@@ -139,7 +139,9 @@ func runAgainst(t *testing.T, line string, out io.Writer, brokers []string, abse
 			resp.Body = fmt.Appendf(nil, `{"brokerAddrTable":{%s},"clusterAddrTable":{"C":["%s"]}}`, strings.Join(table, ","), strings.Join(brokers, `","`))
 			resp.Ext = protocol.Fields{{Key: protocol.AbsentGroupsField, Value: absent}}
 		case protocol.CodeGetAllTopicListFromNameServer:
-			resp.Body = []byte(`{"topicList":["T"]}`)
+			if len(brokers) > 0 {
+				resp.Body = []byte(`{"topicList":["T"]}`)
+			}
 		case protocol.CodeGetRouteInfoByTopic:
 			resp.Body = fmt.Appendf(nil, `{"brokerDatas":[%s],"queueDatas":[%s]}`, strings.Join(datas, ","), strings.Join(queues, ","))
 		}
