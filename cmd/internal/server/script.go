@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -232,21 +231,6 @@ func readFile(path string) (convert.File, error) {
 		return convert.File{}, command.Usagef("%w", err)
 	}
 	return convert.File{Name: path, Text: text}, nil
-}
-
-// machineIP returns the first address of this machine that others can reach, preferably of IPv4.
-func machineIP() string {
-	addrs, _ := net.InterfaceAddrs() // without any, it is loopback
-	v6 := ""
-	for _, a := range addrs {
-		if network, ok := a.(*net.IPNet); ok && network.IP.IsGlobalUnicast() {
-			if network.IP.To4() != nil {
-				return network.IP.String()
-			}
-			v6 = cmp.Or(v6, network.IP.String())
-		}
-	}
-	return cmp.Or(v6, "127.0.0.1")
 }
 
 // defaultBrokerName is the host name, as in RocketMQ. A new container has another one, so the name under which the data
