@@ -30,13 +30,14 @@ type CSVWriter struct {
 }
 
 // Write writes one row. Cells that a spreadsheet would evaluate get an apostrophe, which CSV removes again.
+// Cells with a semicolon or a tab are quoted too, because spreadsheets may split at those.
 func (w CSVWriter) Write(cells ...string) error {
 	var row []byte
 	for i, cell := range cells {
 		if i > 0 {
 			row = append(row, ',')
 		}
-		if cell = EscapeFormula(cell); strings.ContainsAny(cell, ",\"\r\n") || strings.TrimSpace(cell) != cell {
+		if cell = EscapeFormula(cell); strings.ContainsAny(cell, ",;\t\"\r\n") || strings.TrimSpace(cell) != cell {
 			cell = `"` + strings.ReplaceAll(cell, `"`, `""`) + `"`
 		}
 		row = append(row, cell...)

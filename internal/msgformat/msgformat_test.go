@@ -184,3 +184,13 @@ func FuzzFieldsOf(f *testing.F) {
 		}
 	})
 }
+
+func TestCellsWithAnySeparatorAreQuoted(t *testing.T) {
+	for _, cell := range []string{"a,=1+1", "a;=1+1", "a\t=1+1"} {
+		var out strings.Builder
+		err := CSVWriter{Out: &out}.Write("plain", cell)
+		if want := `plain,"` + cell + `"`; err != nil || out.String() != want {
+			t.Errorf("got %q, %v; want %q", &out, err, want)
+		}
+	}
+}
