@@ -163,6 +163,9 @@ func (c *Nodes) facts(group string) health.Group {
 		case IsDenied(err):
 		case err == nil:
 			facts.Down = c.HeardOf(group, p) == "unreachable"
+		case !p.Leader && c.hasLeaderWithoutAdminPort(group):
+			facts.Unknown = true
+			facts.AdminErr = err.Error()
 		default:
 			facts.Down, facts.AdminErr = !c.hasRaftContact(group, p), err.Error()
 		}

@@ -88,6 +88,12 @@ func TestVerdict(t *testing.T) {
 			c.Members, p.LastContactMS = c.Members[:2], 60_000
 			silence(c, p.Admin)
 		}, "node_down", "port_silent", false},
+		"only a follower can be asked": {func(c *Nodes, _ *NodeMember, p *RaftPeer) {
+			c.Members = c.Members[1:2]
+			c.Raft["g"].Members[0].Leader = true
+			silence(c, p.Admin)
+			c.failures["n0:1"] = errors.New("admin port n0:1: refused")
+		}, "admin_unreachable admin_silent", "port_silent port_silent", false},
 		"other node is silent": {func(c *Nodes, _ *NodeMember, _ *RaftPeer) { silence(c, "n9:1") }, "admin_silent", "port_silent", true},
 		"restore has not ended": {func(c *Nodes, _ *NodeMember, _ *RaftPeer) { c.Known, c.Awaited = []string{"h"}, []string{"h"} },
 			"group_not_started", "group_not_started", true},

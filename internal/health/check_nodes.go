@@ -50,6 +50,7 @@ type Peer struct {
 	Admin    string // the address of its admin port, or "" if that is unknown
 	Voter    bool
 	Down     bool          // it responds neither on its admin port nor to the leader
+	Unknown  bool          // neither its admin port nor the leader's responds, so it may be down or not
 	CutOff   bool          // it responds on its admin port, but has no Raft contact with the leader
 	AdminErr string        // why its admin port did not respond, or ""
 	Replaced bool          // its node runs with another data directory
@@ -207,7 +208,7 @@ func checkPeers(g *Group) (found []Finding) {
 // Replicates reports whether a member can acknowledge a write.
 func (g *Group) Replicates(p Peer) bool {
 	failed := slices.ContainsFunc(g.Members, func(m Member) bool { return m.Node == p.Node && m.Failure != "" })
-	isReachable := !p.Down && !p.CutOff
+	isReachable := !p.Down && !p.Unknown && !p.CutOff
 	takesEntries := !p.Replaced && p.Stuck == 0 && p.Refused == ""
 	return !failed && isReachable && takesEntries
 }
@@ -235,6 +236,8 @@ func checkMissing(g *Group) (found []Finding) {
 	for _, p := range g.Peers {
 		var f Finding
 		switch {
+		case p.Unknown:
+			f = AdminSilent.Find()
 		case p.Down && spare < 0:
 			f = NodeDownNoQuorum.Find()
 		case p.Down && spare == 0:
