@@ -49,7 +49,7 @@ func (o *restoreCommand) checkIsolated(cmd *cobra.Command, c *config.Config, all
 // registeredAt returns the broker groups that a NameServer knows. stopped means that its host refuses the connection.
 func (o *restoreCommand) registeredAt(ctx context.Context, address string) (registered []client.ClusterBroker, stopped bool, err error) {
 	var secured config.Config
-	file, err := config.Load(config.Source{File: o.settings.File})
+	file, err := config.Load(command.SourceOf(o.settings.File, o.settings.Env.Environ))
 	if err == nil && file.TLS.Mode == "enforcing" && command.Probe(ctx, address, command.RemotingGreeting) == command.TLSOnly {
 		secured = file.Config // the NameServer may be that of another cluster, without TLS
 	}

@@ -103,7 +103,7 @@ func (a *Admin) NeedToken() { a.needsToken = true }
 // Configuration is that of the file of -c or of the dev cluster; nil if there is neither. A context or -n takes precedence over a dev cluster in the default directory.
 func (a *Admin) Configuration() (file string, c *config.Loaded, err error) {
 	if file = a.Settings.File; file != "" {
-		c, err = config.Load(config.Source{File: file}) // without the environment: a shell has another one than a service
+		c, err = config.Load(SourceOf(file, a.Settings.Env.Environ))
 		return file, c, err
 	}
 	if named, err := a.Context(); err != nil || named.Name != "" || a.Namesrv != "" {

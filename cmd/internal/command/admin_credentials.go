@@ -8,7 +8,6 @@ import (
 	"net"
 	"strings"
 
-	"github.com/raftmq/raftmq/cmd/internal/invocation"
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/console"
 )
@@ -81,8 +80,7 @@ func (a *Admin) Dialer() (func(ctx context.Context, address string) (net.Conn, e
 	return a.Settings.Env.Bind(dial), err
 }
 
-// Token is the one of --token-file, else that of the context or the cluster file, "" if there is none. In a container,
-// the environment overrides the cluster file, as it does for the container's node.
+// Token is the one of --token-file, else that of the context or the cluster file, "" if there is none.
 func (a *Admin) Token() (string, error) {
 	c, err := a.Context()
 	if err != nil {
@@ -91,11 +89,7 @@ func (a *Admin) Token() (string, error) {
 	if a.tokenFile != "" || a.Settings.File == "" {
 		return config.Admin{TokenFile: cmp.Or(a.tokenFile, c.TokenFile)}.LoadToken()
 	}
-	source := config.Source{File: a.Settings.File}
-	if environ := a.Settings.Env.Environ; invocation.InContainer(environ) { // elsewhere, the variables may be another cluster's
-		source.Env = environ
-	}
-	cluster, err := config.Load(source)
+	_, cluster, err := a.Configuration()
 	if err != nil {
 		return "", err
 	}

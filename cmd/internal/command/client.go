@@ -66,7 +66,7 @@ func (f *Client) AddUser(cmd *cobra.Command) {
 // AddFile adds --config without its shorthand, for commands in which -c has another meaning.
 func (f *Client) AddFile(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.settings.File, "config", "", "cluster `FILE` in HCL or YAML")
-	cmd.MarkFlagFilename("config", "hcl", "yaml", "yml")
+	adaptFileFlag(cmd)
 }
 
 // HasFile reports whether a cluster file was given.
@@ -95,7 +95,7 @@ func (f *Client) connection() (connection, error) {
 
 func (f *Client) findConnection() (connection, error) {
 	if file := f.settings.File; file != "" {
-		c, err := config.Load(config.Source{File: file})
+		c, err := config.Load(SourceOf(file, f.Env.Environ))
 		if err != nil {
 			return connection{}, err
 		}

@@ -2,7 +2,9 @@ package command
 
 import (
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
+	"github.com/raftmq/raftmq/cmd/internal/invocation"
 	"github.com/raftmq/raftmq/config"
 )
 
@@ -19,7 +21,30 @@ type Settings struct {
 // AddFile adds -c.
 func (s *Settings) AddFile(cmd *cobra.Command) {
 	cmd.Flags().StringVarP(&s.File, "config", "c", "", "cluster `FILE` in HCL or YAML")
+	adaptFileFlag(cmd)
+}
+
+// fileFlag makes --config accept the directory of a cluster file.
+type fileFlag struct{ pflag.Value }
+
+func (f fileFlag) Set(path string) error { return f.Value.Set(config.FindFile(path)) }
+
+func adaptFileFlag(cmd *cobra.Command) {
+	flag := cmd.Flags().Lookup("config")
+	flag.Value = fileFlag{flag.Value}
 	cmd.MarkFlagFilename("config", "hcl", "yaml", "yml")
+}
+
+// SourceOf returns how a command reads a cluster file. In a container, it has the server's variables, which override
+// the file. Elsewhere, a shell's variables may be another cluster's. So may those that no server would start with.
+func SourceOf(file string, environ []string) config.Source {
+	if invocation.InContainer(environ) {
+		asServer := config.Source{File: file, Env: environ, AnyNode: true}
+		if _, err := config.Load(asServer); err == nil {
+			return asServer
+		}
+	}
+	return config.Source{File: file}
 }
 
 // Add adds a flag that sets a key.

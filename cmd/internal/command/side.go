@@ -40,10 +40,10 @@ func (f *Client) UseSide(name string) error {
 	default:
 		return Usagef("%q is not a context, a cluster file, a dev cluster's directory or a NameServer's HOST:PORT%s", name, Suggest(name, contexts.Names()))
 	}
-	ignored := []string{accessKeyVariable, secretKeyVariable, "ROCKETMQ_HOME", "NAMESRV_ADDR", authorityVariable, certificateVariable, keyVariable}
+	ignored := []string{accessKeyVariable, secretKeyVariable, "ROCKETMQ_HOME", "NAMESRV_ADDR"}
 	f.Env.Environ = slices.DeleteFunc(slices.Clone(f.Env.Environ), func(entry string) bool {
 		variable, _, _ := strings.Cut(entry, "=")
-		return slices.Contains(ignored, variable)
+		return slices.Contains(ignored, variable) || strings.HasPrefix(variable, "RAFTMQ_")
 	})
 	return nil
 }

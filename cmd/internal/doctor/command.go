@@ -140,7 +140,7 @@ func examine(cmd *cobra.Command, env command.Environment, admin *command.Admin, 
 	for _, n := range away {
 		ports = slices.DeleteFunc(ports, func(p string) bool { return p == c.DialAdmin(n) })
 		if len(found.Members) > 0 {
-			missing(&r, &c.Config, file, n)
+			missing(&r, &c.Config, file, n, env.Environ)
 		}
 	}
 
@@ -176,12 +176,17 @@ func (m *machine) find(found *console.Nodes) {
 }
 
 // missing is about a node that does not run while others do. That is wrong if it did run before.
-func missing(r *report, c *config.Config, file, node string) {
+func missing(r *report, c *config.Config, file, node string, environ []string) {
 	say := r.warn
 	if _, err := vfs.OS().Stat(c.NodeDir(node)); err == nil {
 		say = r.wrong
 	}
-	say("members", node, "it is not running", fmt.Sprintf("start it with: raftmq broker -c %s --node %s", shell.Quote(file), node))
+
+	start := fmt.Sprintf("raftmq broker -c %s --node %s", shell.Quote(file), node)
+	if invocation.InContainer(environ) {
+		start = "docker start CONTAINER"
+	}
+	say("members", node, "it is not running", "start it with: "+start)
 }
 
 // running is about the members that run, and those that should.

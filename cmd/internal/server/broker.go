@@ -57,7 +57,6 @@ func (o *brokerCommand) run(cmd *cobra.Command) error {
 	if o.settings.File == "" {
 		return command.Usagef("no cluster file; specify one with -c (raftmq config init FILE creates one), or try raftmq server, which needs none")
 	}
-	o.settings.File = config.FindFile(o.settings.File)
 	load := func() (*config.Loaded, error) { return o.settings.Load(cmd, nil) }
 	c, unlisted := load()
 	if o.settings.AnyNode = true; unlisted != nil {

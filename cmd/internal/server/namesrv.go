@@ -40,7 +40,6 @@ communicate with each other.`,
 }
 
 func (o *namesrvCommand) run(cmd *cobra.Command) error {
-	o.settings.File = config.FindFile(o.settings.File)
 	load := func() (*config.Loaded, error) {
 		c, err := o.settings.Load(cmd, nil)
 		if err == nil {
