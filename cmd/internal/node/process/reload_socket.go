@@ -20,9 +20,15 @@ var ErrNoReloadSocket = errors.New("the running process cannot say how a reload 
 
 const reloadTimeout = time.Minute
 
+// Reloaded is the outcome of a reload.
+type Reloaded struct {
+	Restart []string `json:"restart"` // the keys that have changed since the start, and need a restart
+	Changed []string `json:"changed"` // since the last reload; nil if the process does not say, as before 0.12
+}
+
 type reloadAnswer struct {
-	Restart []string `json:"restart"`
-	Error   string   `json:"error"`
+	Reloaded
+	Error string `json:"error"`
 }
 
 // reloadSocket returns the socket in the RuntimeDirectory of one of raftmq's systemd units or in a container's
@@ -42,8 +48,8 @@ func (r *reloader) serve(ctx context.Context, socket string) {
 	os.MkdirAll(filepath.Dir(socket), 0o755) // a failure shows below
 	os.Remove(socket)                        // a crash leaves it behind
 	err := serveAnswers(ctx, socket, func() string {
-		_, restart, err := r.reload()
-		answer := reloadAnswer{Restart: restart}
+		changed, restart, err := r.reload()
+		answer := reloadAnswer{Reloaded: Reloaded{Restart: restart, Changed: append([]string{}, changed...)}}
 		if err != nil {
 			answer.Error = err.Error()
 		}
@@ -55,27 +61,26 @@ func (r *reloader) serve(ctx context.Context, socket string) {
 	}
 }
 
-// Reload has the process of the calling systemd unit or container reload, and returns the changed keys that need a
-// restart.
-func Reload(environ []string) (restart []string, err error) {
+// Reload has the process of the calling systemd unit or container reload.
+func Reload(environ []string) (Reloaded, error) {
 	socket := reloadSocket(environ)
 	if socket == "" && invocation.EnvValue(environ, "MAINPID") != "" {
-		return nil, ErrNoReloadSocket
+		return Reloaded{}, ErrNoReloadSocket
 	} else if socket == "" {
-		return nil, errors.New("this command is for raftmq's systemd units and containers; run systemctl reload, or send SIGHUP to the process")
+		return Reloaded{}, errors.New("this command is for raftmq's systemd units and containers; run systemctl reload, or send SIGHUP to the process")
 	}
 	conn, err := net.DialTimeout("unix", socket, reloadTimeout)
 	if err != nil {
-		return nil, ErrNoReloadSocket
+		return Reloaded{}, ErrNoReloadSocket
 	}
 	defer conn.Close()
 	conn.SetDeadline(time.Now().Add(reloadTimeout))
 	var answer reloadAnswer
 	if err := json.NewDecoder(conn).Decode(&answer); err != nil {
-		return nil, fmt.Errorf("the answer to the reload: %w", err)
+		return Reloaded{}, fmt.Errorf("the answer to the reload: %w", err)
 	}
 	if answer.Error != "" {
-		return nil, fmt.Errorf("the previous configuration stays: %s", answer.Error)
+		return Reloaded{}, fmt.Errorf("the previous configuration stays: %s", answer.Error)
 	}
-	return answer.Restart, nil
+	return answer.Reloaded, nil
 }

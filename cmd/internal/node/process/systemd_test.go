@@ -45,13 +45,16 @@ func TestReloadAnswers(t *testing.T) {
 	var serving sync.WaitGroup
 	t.Cleanup(serving.Wait)
 	serving.Go(func() { r.serve(t.Context(), reloadSocket(environ)) })
-	var restart []string
+	var got Reloaded
 	wait.Until(t.Context(), func() bool {
-		restart, err = Reload(environ)
+		got, err = Reload(environ)
 		return err != ErrNoReloadSocket
 	})
-	if err != nil || !slices.Equal(restart, []string{"data_dir"}) {
-		t.Errorf("got %v, %v", restart, err)
+	if err != nil || !slices.Equal(got.Restart, []string{"data_dir"}) || !slices.Equal(got.Changed, got.Restart) {
+		t.Errorf("got %v, %v", got, err)
+	}
+	if got, err := Reload(environ); err != nil || got.Changed == nil || len(got.Changed) > 0 {
+		t.Errorf("the same file again: %#v, %v", got, err)
 	}
 	broken.Store(true)
 	if _, err := Reload(environ); !strings.Contains(fmt.Sprint(err), "line 3 is wrong") {
