@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # Runs the manual's Docker commands from its text, both image archives, both Compose files and the Testcontainers class,
-# on Docker engines of its own. It needs root, ip, curl, jq, Java and Maven. Without Docker and Compose in PATH, it also
-# needs Debian 12 and micromamba.
+# on Docker engines of its own. It needs root, ip, curl, jq, Python, Java and Maven. Without Docker and Compose in PATH,
+# it also needs Debian 12 and micromamba.
 #
 #   docker.sh [DIRECTORY [PART...]]   DIRECTORY has the image archives of "make packages"; the parts are listed in $parts
 #
-# The engines have no network, so they pull nothing. That leaves out the first stage of the Dockerfiles, which needs the
-# image golang, and the Ryuk container of Testcontainers.
+# The engines have no network, so they pull nothing. This machine's Go stands in for the image golang, and its module
+# cache for the module proxy. Testcontainers runs without Ryuk.
 set -euo pipefail
 [ "$(id -u)" = 0 ] || { echo "NOT TRIED: it needs root"; exit; }
 root=$(cd "$(dirname "$0")/.." && pwd) java=5.5.0
@@ -21,6 +21,7 @@ if [ -z "${DOCKER_WORK-}" ]; then
   [ $# -gt 0 ] || go run -C "$root/deploy/pack" . -arch "$(go env GOARCH)" -desktop '' -rocketmq-image -out "$work/dist"
   [ $# = 0 ] || ln -s "$(realpath "$1")" "$work/dist"
   find_docker_tools
+  go mod download -C "$root"
   for client in go java-$java; do "$root/scripts/compat-pair.sh" $client build; done
   [[ $parts != *testcontainers* ]] || TEST_IMAGE='' "${maven[@]}" "-Dtarget=$work/junit" # only fetches and compiles
   DOCKER_WORK=$work unshare --net --mount --pid --fork --mount-proc --kill-child "$0" "$work/dist" $parts
@@ -48,22 +49,40 @@ expect() {
   echo "ok   ${*:2}: $(grep -Em1 -- "$1" "$work/out" | cut -c1-200)"
 }
 
-# fill replaces the placeholders of a block, and drops "docker build": the archive stands in for its result.
-fill() { sed -e "s/VERSION/$version/g" -e '/^docker build /d' <<<"$1"; }
+fill() { echo "${1//VERSION/$version}"; }
 run_filled() { bash "$1" pipefail -c "$(fill "$2")"; }
 clean() { docker ps -aq | xargs -r docker rm -fv && docker volume ls -q | xargs -r docker volume rm; } >/dev/null
 health() { docker inspect -f '{{.State.Health.Status}}' "$1"; }
 status() { curl -s -o /dev/null -w '%{http_code}' "$@"; }
 
+# prepare_builds provides what "docker build" needs: a clone, the image golang and a module proxy.
+prepare_builds() {
+  local program file
+  mkdir clone
+  git -C "$root" ls-files -z | tar -cC "$root" --null -T - | tar -xC clone
+
+  mkdir -p golang/tmp
+  for program in /bin/sh /bin/mkdir; do
+    for file in $program $(ldd $program | grep -o '/[^ ]*'); do install -D "$file" "golang$file"; done
+  done
+  ln -s "$(go env GOROOT)" golang/go
+  tar -chC golang --exclude testdata --exclude ./go/test . |
+    docker import -c 'ENV PATH=/bin:/go/bin HOME=/root GOTOOLCHAIN=auto' - "$(grep -om1 'golang:[^ ]*' clone/deploy/Dockerfile)"
+
+  python3 -m http.server -b 10.0.0.1 -d "$(go env GOMODCACHE)/cache/download" 8000 >modules.log 2>&1 &
+  export GOPROXY=http://10.0.0.1:8000
+  expect 200 status "$GOPROXY"
+}
+
 single_node() {
   page=$root/docs/install.md
+  cd clone
   follow "Run a container" 1
   expect ^healthy health raftmq
   expect RAFTMQ_ADMIN_LISTEN docker logs raftmq
   expect SEND_OK raftmq topic produce TopicTest -m hello
   expect 'docker exec CONTAINER raftmq' raftmq topic create orders
   follow "Run a container" 2
-  docker stop raftmq && docker rm raftmq
   follow "Run a container" 3
   expect 200 status http://127.0.0.1:8082/
   expect hello raftmq topic consume TopicTest --from first --count 1
@@ -78,8 +97,7 @@ single_node() {
 }
 
 compose() {
-  cd "$root/examples/compose"
-  docker tag raftmq compose-raftmq
+  cd clone/examples/compose
   BROKER_PORT=20911 docker compose up -d --wait
   expect SEND_OK raftmq topic produce orders -m hello
   expect hello raftmq topic consume orders --group billing --from first --count 1
@@ -111,10 +129,19 @@ leader() { docker compose exec "$1" raftmq cluster status -c /etc/raftmq/cluster
 compose_cluster() {
   local client victim stored pids=() mounts=() path
   page=$root/README.md
-  cd "$root" && follow "Three nodes with Docker" 1
-  cd "$root/examples/compose-cluster"
-  docker compose up -d --wait
-  expect 'leader' docker compose exec n0 raftmq cluster status -c /etc/raftmq/cluster.hcl
+  cd clone && cp ../bin/raftmq .
+  ./raftmq dev up --nodes 3 --timeout 2m
+  docker rmi --no-prune raftmq # Compose builds it
+  follow "Three nodes with Docker" 1
+  cd examples/compose-cluster
+  restart_engine host
+  expect ^healthy sh -c 'docker compose exec n0 raftmq cluster status -c /etc/raftmq && echo healthy'
+  expect SEND_OK raftmq topic produce TopicTest -m hello
+  docker compose exec n1 raftmq bench produce --messages 100 --warmup 0s
+  for port in 8082 8083 8084; do
+    expect 'admin port' raftmq cluster status --admin "127.0.0.1:$port"
+    ! grep 'is down' "$work/out" || fail "on the host, a healthy node counts as down"
+  done
   for port in 8082 8083 8084; do expect 200 status "http://127.0.0.1:$port/"; done
   expect 'created|unchanged' docker compose exec n1 raftmq topic create host
   expect 'created|unchanged' docker compose exec n2 raftmq topic create container
@@ -187,25 +214,96 @@ testcontainers() {
   expect 'Tests run: 1, Failures: 0, Errors: 0, Skipped: 0' cat "$work/junit/surefire-reports/example.ContainerTest.txt"
 }
 
+# copy_files N follows the guide's copy for node N. Its ssh and scp reach that node's machine.
+copy_files() (
+  machine=10.0.0.1$1
+  ssh() { on "$machine" "${*:2}"; }
+  scp() { on "$machine" "cp $(sed -E "s|root@[0-9.]+:$|$work/home|; s|root@[0-9.]+:||" <<<"$*")"; }
+  eval "$(fill "$(block "Deploy containers on three machines" 1)" | sed "s|nodes/n0|nodes/n$1|")"
+)
+
+# operate N SCRIPT runs a script on the machine of node N, with the guide's functions.
+operate() {
+  local functions
+  functions=$(fill "$(block "Operate and recover containers" 1)")
+  on "10.0.0.1$1" "${functions/--rm/--rm -v $work/restore:$work/restore}; $2"
+}
+
+# recovery HEADING FUNCTION prints the commands of a section of the recovery page, translated by the guide's table.
+recovery() {
+  page=$work/recovery.md block "$1" 1 | sed -nE "s/^\\$ //; s|/restore|$work/restore|
+    s/^systemctl/docker/p; s/^chown -R raftmq/chown -R 10911:10911/p; s/^(sudo -u raftmq )?raftmq/$2/p"
+}
+
+# wipe N stops node N and empties its disk.
+wipe() { operate "$1" 'docker stop -t 0 raftmq-broker; rm -r "$(docker volume inspect -f "{{.Mountpoint}}" raftmq)"/n?'; }
+
+recovered() {
+  expect ^healthy operate 0 "$(recovery Recovery running) && echo healthy"
+  expect hello raftmq topic consume orders --until-end
+}
+
 three_machines() {
   local n heading="Deploy containers on three machines"
   page=$root/deploy/README.md
-  mkdir -p workstation && cd workstation
+  mkdir workstation home restore && cd workstation && ln -s ../dist .
   follow "Write the files" 1
   for n in 0 1 2; do
     add_machine 10.0.0.1$n
-    on 10.0.0.1$n "cp -rp nodes/n$n /etc/raftmq; cd ../dist; set -x; $(fill "$(block "$heading" 2)")"
+    copy_files $n
+    on 10.0.0.1$n "cd ../home; set -x; $(fill "$(block "$heading" 2)")"
   done
   follow "Create the cluster" 1
   follow "Create a user for an application" 1
+
   echo 'log { level = "debug" }' >>cluster.hcl
   raftmq config folders cluster.hcl
-  on 10.0.0.10 "cp -rp nodes/n0/* /etc/raftmq/; set -x; $(block "$heading" 3)"
-  expect 'log.level' on 10.0.0.10 'docker logs raftmq-broker'
-  on 10.0.0.11 'docker kill raftmq-broker raftmq-namesrv'
-  expect SEND_OK raftmq topic produce orders -m again
-  expect hello raftmq topic consume orders --until-end
+  copy_files 0
+  expect 'changed: log.level' on 10.0.0.10 "$(block "$heading" 3)"
+  expect 'no setting has changed' on 10.0.0.10 "$(block "$heading" 3)"
+
+  operate_containers
+  recover_containers
   for n in 0 1 2; do on 10.0.0.1$n 'docker rm -f raftmq-broker raftmq-namesrv >/dev/null'; done
+}
+
+# operate_containers runs the commands of the operations page in a node's container.
+operate_containers() {
+  local command
+  expect 'file system +/data' operate 0 'running doctor --all -c /etc/raftmq'
+  expect '^0 wrong' operate 0 'running doctor -c /etc/raftmq'
+  expect ': ok' operate 0 'running config validate /etc/raftmq'
+  expect '"/data"' operate 0 'running config show /etc/raftmq'
+  expect hello operate 0 'running topic consume orders --group billing --from first --count 1 -c /etc/raftmq'
+  sed -nE 's/transfer-leader/& --group RaftNode00/; s/^(\$ )?raftmq ((node|group|raft) )/\2/p' "$root/docs/operations.md" | while read -r command; do
+    operate 0 "set -x; running $command -c /etc/raftmq" </dev/null
+  done
+}
+
+# recover_containers follows the procedures of the recovery page that need no bucket and no further machine.
+recover_containers() {
+  local n
+  sed 's/^ *//' "$root/docs/recovery.md" >"$work/recovery.md" # its lists indent their blocks
+
+  wipe 1
+  expect SEND_OK raftmq topic produce orders -m again
+  operate 1 "$(recovery "Replace a failed disk" running)"
+  recovered
+
+  operate 1 'docker stop -t 0 raftmq-broker; rm "$(docker volume inspect -f "{{.Mountpoint}}" raftmq)/n1/RaftNode01/stable.db"; docker start raftmq-broker'
+  expect 'is a voting member of RaftNode01' operate 1 "$(recovery "Repair a damaged member" running)"
+  recovered
+
+  for n in 1 2; do wipe $n; done
+  operate 0 "$(recovery "Recover after losing a majority" stopped)" <<<yes
+  for n in 1 2; do operate $n 'docker start raftmq-broker'; done
+  recovered
+
+  for n in 0 1 2; do raftmq backup create "$work/restore/$n.tar" --group RaftNode0$n; done
+  for n in 0 1 2; do wipe $n; done
+  operate 0 "$(recovery "Restore the cluster from backup files" stopped)"
+  for n in 0 1 2; do operate $n 'docker start raftmq-broker'; done
+  recovered
 }
 
 boot host
@@ -214,12 +312,13 @@ ip address add 10.0.0.1/24 dev lan
 iptables -P FORWARD ACCEPT 2>/dev/null || LD_LIBRARY_PATH=$ENGINE_LIBRARIES iptables -P FORWARD ACCEPT # for the machines on the bridge
 echo "Docker $(docker version -f '{{.Server.Version}}'), $(docker compose version)"
 page=$root/docs/install.md
-follow "Run a container" 4
+follow "Get the image without Docker Hub" 1
 mkdir bin && docker cp "$(docker create raftmq):/raftmq" bin/ && clean
+[[ ! $parts =~ single_node|compose ]] || prepare_builds
 for part in $parts; do
   echo "== $part"
   cd "$work"
   XDG_CONFIG_HOME=$work/config-$part "$part" # for the contexts of raftmq
   clean
 done
-echo "PASS, without docker build and Ryuk, which need images from a registry"
+echo "PASS, with a stand-in for the image golang, and without Ryuk"

@@ -1,8 +1,9 @@
 # An image for compose files that were written for apache/rocketmq: it has a shell, and that image's user, directories and scripts.
 # "make packages" makes the same image without Docker.
 #
-# docker build -f deploy/rocketmq/Dockerfile -t raftmq-rocketmq .
+# docker build --build-arg GOPROXY -f deploy/rocketmq/Dockerfile -t raftmq-rocketmq .
 FROM golang:1.26 AS build
+ARG GOPROXY
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

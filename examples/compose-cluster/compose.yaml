@@ -15,13 +15,15 @@ x-node: &node
   environment:
     NAMESRV_ADDR: namesrv:9876
     RAFTMQ_ADMIN_TOKEN: ${RAFTMQ_ADMIN_TOKEN:-try-raftmq}
+  restart: unless-stopped
   stop_grace_period: 45s
 
 services:
   namesrv:
     image: raftmq
     pull_policy: never
-    build: {context: ../.., dockerfile: deploy/Dockerfile}
+    build: {context: ../.., dockerfile: deploy/Dockerfile, args: [GOPROXY]}
+    restart: unless-stopped
     container_name: raftmq-namesrv
     command: namesrv -c /etc/raftmq
     configs: [{source: cluster, target: /etc/raftmq/cluster.hcl}]
@@ -63,6 +65,7 @@ configs:
       broker "RaftNode00" {
         raft { insecure = true }
         store { when_full = "refuse" }
+        topic { auto_create = true }
         peer "n0" {
           raft         = "n0:40911"
           client       = "n0:10911"

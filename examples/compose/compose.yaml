@@ -5,6 +5,7 @@ services:
     build:
       context: ../..
       dockerfile: deploy/Dockerfile
+      args: [GOPROXY]
     command: [server, --listen, 0.0.0.0, --advertise, "127.0.0.1:${BROKER_PORT:-10911}", --ephemeral]
     environment:
       RAFTMQ_SERVER_TOPICS: orders

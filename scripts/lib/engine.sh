@@ -34,6 +34,11 @@ boot() {
   echo "127.0.0.1 localhost $(hostname)" >/etc/hosts
   touch /etc/resolv.conf
   ip link set lo up
+  start_engine "$@"
+}
+
+# start_engine NAME [FLAG...] returns when the engine answers.
+start_engine() {
   env ${ENGINE_LIBRARIES:+"LD_LIBRARY_PATH=$ENGINE_LIBRARIES" "XTABLES_LIBDIR=$ENGINE_LIBRARIES/xtables"} \
     dockerd --data-root "$work/engine-$1" --cgroup-parent raftmq-docker "${@:2}" >"$work/engine-$1.log" 2>&1 &
   local end=$((SECONDS + 90))
@@ -41,6 +46,15 @@ boot() {
     ((SECONDS < end)) || { tail "$work/engine-$1.log"; return 1; }
     sleep 1
   done
+}
+
+# restart_engine NAME restarts the engine that this shell has booted.
+restart_engine() {
+  local engine
+  engine=$(cat /run/docker.pid)
+  kill "$engine"
+  wait "$engine"
+  start_engine "$1"
 }
 
 declare -A machines # the process that holds the namespaces, by address
@@ -52,7 +66,7 @@ add_machine() {
   machines[$1]=$!
   read -r <"$work/up-$1"
   ip link add "to-${1##*.}" up master lan type veth peer name eth0 netns "${machines[$1]}"
-  on "$1" "$(declare -p work; declare -f boot); ip address add $1/24 dev eth0; ip link set eth0 up; boot $1 --bridge none --iptables=false"
+  on "$1" "$(declare -p work; declare -f boot start_engine); ip address add $1/24 dev eth0; ip link set eth0 up; boot $1 --bridge none --iptables=false"
 }
 
 # on ADDRESS SCRIPT runs a script on a machine.

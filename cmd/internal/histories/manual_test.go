@@ -60,6 +60,7 @@ func TestManualHasNoUntestedBlock(t *testing.T) {
 	for _, n := range []string{"1", "2", "3"} { // scripts/docker.sh follows them
 		listed = append(listed, "Deploy containers on three machines "+n)
 	}
+	listed = append(listed, "Operate and recover containers 1") // and this one
 	for _, p := range procedures {
 		listed = append(listed, p.blocks...)
 	}
