@@ -3,49 +3,41 @@ package server
 import (
 	"cmp"
 	"net"
+	"regexp"
 	"slices"
-
-	"github.com/prometheus/procfs"
 )
 
-// machineIP returns an address of this machine that others can reach, preferably of IPv4. The interface of the default
-// route comes first, because another may be a bridge for local containers.
+// guestNetwork matches the interfaces that container engines and hypervisors create for the guests of a machine.
+var guestNetwork = regexp.MustCompile(`^(br-[0-9a-f]{12}$|docker|podman|nerdctl|cni|flannel|cilium|kube-|tunl|virbr|lxcbr|lxdbr|vboxnet|vmnet)`)
+
+// machineIP returns the first address of this machine that others can reach, preferably of IPv4.
 func machineIP() string {
-	all, _ := net.InterfaceAddrs() // without any, it is loopback
+	devices, _ := net.Interfaces() // without any, it is loopback
 	v6 := ""
-	for _, a := range append(defaultRouteAddrs(), all...) {
-		if network, ok := a.(*net.IPNet); ok && network.IP.IsGlobalUnicast() {
-			if network.IP.To4() != nil {
-				return network.IP.String()
+	for _, device := range reachableFirst(devices) {
+		addrs, _ := device.Addrs()
+		for _, a := range addrs {
+			if network, ok := a.(*net.IPNet); ok && network.IP.IsGlobalUnicast() {
+				if network.IP.To4() != nil {
+					return network.IP.String()
+				}
+				v6 = cmp.Or(v6, network.IP.String())
 			}
-			v6 = cmp.Or(v6, network.IP.String())
 		}
 	}
 	return cmp.Or(v6, "127.0.0.1")
 }
 
-// defaultRouteAddrs returns the addresses of the default route's interface, or nil if the system does not name one.
-func defaultRouteAddrs() []net.Addr {
-	proc, err := procfs.NewDefaultFS()
-	if err != nil {
-		return nil
+// reachableFirst moves the interfaces that other machines cannot reach to the end. The default route has no say: on a
+// machine with a private and a public network, it leads to the public one.
+func reachableFirst(devices []net.Interface) []net.Interface {
+	var reachable, others []net.Interface
+	for _, device := range devices {
+		if device.Flags&net.FlagUp == 0 || guestNetwork.MatchString(device.Name) {
+			others = append(others, device)
+		} else {
+			reachable = append(reachable, device)
+		}
 	}
-
-	routes, _ := proc.NetRoute()
-	device, err := net.InterfaceByName(defaultInterface(routes))
-	if err != nil {
-		return nil
-	}
-
-	addrs, _ := device.Addrs()
-	return addrs
-}
-
-// defaultInterface returns the interface of the default route with the lowest metric, or "".
-func defaultInterface(routes []procfs.NetRouteLine) string {
-	routes = slices.DeleteFunc(routes, func(r procfs.NetRouteLine) bool { return r.Mask != 0 })
-	if len(routes) == 0 {
-		return ""
-	}
-	return slices.MinFunc(routes, func(a, b procfs.NetRouteLine) int { return cmp.Compare(a.Metric, b.Metric) }).Iface
+	return slices.Concat(reachable, others)
 }

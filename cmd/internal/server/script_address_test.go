@@ -1,21 +1,31 @@
 package server
 
 import (
+	"net"
+	"strings"
 	"testing"
-
-	"github.com/prometheus/procfs"
 )
 
-func TestTheDefaultRouteChoosesTheInterface(t *testing.T) {
-	bridge := procfs.NetRouteLine{Iface: "docker0", Destination: 0x11ac, Mask: 0xffff}
-	for want, routes := range map[string][]procfs.NetRouteLine{
-		"":      {bridge},
-		"bond0": {bridge, {Iface: "bond0", Metric: 100}},
-		"eth0":  {{Iface: "wlan0", Metric: 600}, {Iface: "eth0", Metric: 100}},
-		"eth1":  {{Iface: "tun0", Mask: 0x80}, {Iface: "eth1"}},
+func TestTheFirstInterfaceThatOthersReachIsAdvertised(t *testing.T) {
+	for names, want := range map[string]string{
+		"eth0 eth1":                     "eth0",
+		"docker0 br-5d1c0e77a2b4 bond0": "bond0",
+		"virbr0 cni0 podman0 br0":       "br0",
+		"br-ex eth1":                    "br-ex",
+		"down eth1":                     "eth1",
+		"docker0":                       "docker0",
 	} {
-		if got := defaultInterface(routes); got != want {
-			t.Errorf("got %q, want %q", got, want)
+		var devices []net.Interface
+		for name := range strings.FieldsSeq(names) {
+			device := net.Interface{Name: name}
+			if name != "down" {
+				device.Flags = net.FlagUp
+			}
+			devices = append(devices, device)
+		}
+
+		if got := reachableFirst(devices)[0].Name; got != want {
+			t.Errorf("%s: got %s, want %s", names, got, want)
 		}
 	}
 }
