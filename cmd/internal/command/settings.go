@@ -1,6 +1,10 @@
 package command
 
 import (
+	"path/filepath"
+	"slices"
+	"strings"
+
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
@@ -39,12 +43,31 @@ func adaptFileFlag(cmd *cobra.Command) {
 // the file. Elsewhere, a shell's variables may be another cluster's. So may those that no server would start with.
 func SourceOf(file string, environ []string) config.Source {
 	if invocation.InContainer(environ) {
-		asServer := config.Source{File: file, Env: environ, AnyNode: true}
+		asServer := config.Source{File: file, Env: variablesFor(file, environ), AnyNode: true}
 		if _, err := config.Load(asServer); err == nil {
 			return asServer
 		}
 	}
 	return config.Source{File: file}
+}
+
+// variablesFor returns the variables of a container that apply to a cluster file. None may lead a command to another
+// cluster than the file's: NAMESRV_ADDR never applies, and a file that is not the server's gets only the data directory
+// and the admin token.
+func variablesFor(file string, environ []string) []string {
+	path, _ := filepath.Abs(file)
+	isServers := strings.TrimSuffix(path, filepath.Ext(path)) == "/etc/raftmq/cluster"
+
+	return slices.DeleteFunc(slices.Clone(environ), func(entry string) bool {
+		switch name, _, _ := strings.Cut(entry, "="); name {
+		case "NAMESRV_ADDR":
+			return true
+		case "RAFTMQ_DATA_DIR", "RAFTMQ_ADMIN_TOKEN", "RAFTMQ_ADMIN_TOKEN_FILE":
+			return false
+		default:
+			return !isServers && strings.HasPrefix(name, "RAFTMQ_")
+		}
+	})
 }
 
 // Add adds a flag that sets a key.

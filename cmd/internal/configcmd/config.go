@@ -16,11 +16,11 @@ func New(env command.Environment) *cobra.Command {
 	return command.Group("config", "Create, validate, show and convert cluster files", `  raftmq config init cluster.hcl --hosts 10.0.0.10,10.0.0.11,10.0.0.12
   raftmq config validate cluster.hcl
   raftmq config show cluster.hcl --node n0`,
-		newConfigInit(env), newConfigFolders(), newConfigCertificate(), newConfigConvert(), newConfigValidate(env), newConfigShow(env), newConfigSecret(env),
+		newConfigInit(env), newConfigFolders(), newConfigCertificate(), newConfigConvert(), newConfigValidate(), newConfigShow(env), newConfigSecret(env),
 		newConfigPrepare(env), newConfigReload(env))
 }
 
-func newConfigValidate(env command.Environment) *cobra.Command {
+func newConfigValidate() *cobra.Command {
 	return command.WithJSON(&cobra.Command{
 		Use:     "validate FILE...",
 		Short:   "Validate cluster files and report every problem with its line number",
@@ -30,7 +30,7 @@ func newConfigValidate(env command.Environment) *cobra.Command {
 			var all config.Problems
 			var results []validation
 			for _, file := range args {
-				c, warnings, err := config.LoadWithWarnings(command.SourceOf(config.FindFile(file), env.Environ))
+				c, warnings, err := config.LoadWithWarnings(config.Source{File: config.FindFile(file)})
 				var problems config.Problems
 				result := validation{File: file, Valid: err == nil, Warnings: problemsOf(warnings)}
 				switch {

@@ -46,7 +46,7 @@ func printReloaded(out io.Writer, r process.Reloaded) {
 	case r.Changed == nil:
 		fmt.Fprintln(out, "the process was told to reload; its log says what has changed")
 	case len(r.Changed) == 0:
-		fmt.Fprintln(out, "reloaded; no setting has changed")
+		fmt.Fprintln(out, "reloaded; no setting has changed (a replaced certificate applies by itself)")
 	default:
 		fmt.Fprintln(out, "reloaded; changed:", strings.Join(r.Changed, ", "))
 	}
