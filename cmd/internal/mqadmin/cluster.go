@@ -98,9 +98,10 @@ const (
 
 // clusterList prints a line for every member, also for one that does not answer, which the error then names.
 // An empty list is no error, as in RocketMQ: compose files check a NameServer with it before they start a broker.
+// A cluster that -c names must exist.
 func clusterList(ctx context.Context, c *call) error {
 	return repeatAtInterval(ctx, c, func() error {
-		if err := listMembers(ctx, c); !errors.Is(err, errNoBroker) {
+		if err := listMembers(ctx, c); c.has('c') || !errors.Is(err, errNoBroker) {
 			return err
 		}
 		return nil

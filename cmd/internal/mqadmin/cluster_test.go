@@ -10,7 +10,7 @@ func TestAnEmptyClusterCanBeListed(t *testing.T) {
 	for line, want := range map[string]error{
 		"clusterList":           nil,
 		"clusterList -m":        nil,
-		"clusterList -c Other":  nil,
+		"clusterList -c Other":  errNoBroker,
 		"topicList":             nil,
 		"topicList -c":          nil,
 		"statsAll":              nil,
