@@ -8,7 +8,9 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o /out/raftmq ./cmd/raftmq && mkdir /out/data
+# The build has git's references, but not its objects.
+RUN commit=$(GIT_OBJECT_DIRECTORY=/tmp git rev-parse --short=12 HEAD 2>/dev/null); \
+    CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags "-s -w -X github.com/raftmq/raftmq/internal/release.commit=$commit" -o /out/raftmq ./cmd/raftmq && mkdir /out/data
 
 FROM scratch
 COPY --from=build /out/raftmq /raftmq

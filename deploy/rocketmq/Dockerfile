@@ -9,7 +9,9 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 RUN sh deploy/rocketmq/rootfs.sh /out "$(go env GOARCH)" && mv /out/home/rocketmq /rocketmq
-RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o /out/raftmq ./cmd/raftmq
+# The build has git's references, but not its objects.
+RUN commit=$(GIT_OBJECT_DIRECTORY=/tmp git rev-parse --short=12 HEAD 2>/dev/null); \
+    CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags "-s -w -X github.com/raftmq/raftmq/internal/release.commit=$commit" -o /out/raftmq ./cmd/raftmq
 
 FROM scratch
 COPY --from=build /out /
