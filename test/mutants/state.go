@@ -9,7 +9,7 @@ var stateMutants = []mutant{
 	},
 	{
 		name: "applied-index-left-out", what: "the applied index is not in the transaction of its state",
-		file: "broker/state/database.go", is: "\t\tw.put(tableMeta, \"\", f.meta)\n\t\treturn w.err\n", becomes: "\t\tif tx.Bucket(bucketName(tableMeta)) == nil {\n\t\t\tw.put(tableMeta, \"\", f.meta)\n\t\t}\n\t\treturn w.err\n",
+		file: "broker/state/database.go", is: "\t\tw.put(tableMeta, \"\", f.meta)\n\t\treturn w.err\n", becomes: "\t\tif w.tx.Bucket(bucketName(tableMeta)) == nil {\n\t\t\tw.put(tableMeta, \"\", f.meta)\n\t\t}\n\t\treturn w.err\n",
 		pkg: "broker/state", test: "TestRestartGoesOnWhereItStood|TestCrashAtEveryStep",
 	},
 	{
