@@ -22,6 +22,8 @@ func TestBehindRocketMQsProxy(t *testing.T) {
 	proxy := exec.Command(peerProxy, fmt.Sprint(port), filepath.Join("target", peerProxyJars), cluster.namesrv)
 	// the optimizing compiler costs more than it saves here
 	proxy.Env = append(operator.ifAuthenticated().environment(), "PROXY_HEAP=512m", "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1")
+	// It exits if its first request takes 3 s. With setsid, Linux gives it a share of the CPU that no other test dilutes.
+	proxy.Env = append(proxy.Env, "launcher=setsid")
 	serve(t, proxy)
 	awaitPort(t, port)
 	for _, client := range []string{"go", "java"} {
