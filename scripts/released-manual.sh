@@ -23,7 +23,7 @@ cd "$work"
 
 # Edit the pages here if a wrong result of that release has been corrected since, with a line in CHANGELOG.md.
 
-mapfile -t recorded < <(sed -n 's/^\t"\(.*\.md\)":.*/\1/p' test/manual/main.go | sort -r) # the slow page on resizes starts early
+mapfile -t recorded < <(sed -n '/^var releasedPages/q; s/^\t"\(.*\.md\)":.*/\1/p' test/manual/main.go | sort -r) # the slow page on resizes starts early
 [ $# -gt 0 ] || set -- "${recorded[@]:?the release lists no recorded page}" golden/*.golden
 
 # check PAGE prints one line, or the whole output if the page fails.
