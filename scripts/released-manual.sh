@@ -23,6 +23,9 @@ cd "$work"
 
 # Edit the pages here if a wrong result of that release has been corrected since, with a line in CHANGELOG.md.
 
+# This row has no client only until the consumer's next rebalance.
+sed -i '/^%RETRY%billing .* -$/s/ *-$//' docs/tutorial.md
+
 mapfile -t recorded < <(sed -n '/^var releasedPages/q; s/^\t"\(.*\.md\)":.*/\1/p' test/manual/main.go | sort -r) # the slow page on resizes starts early
 [ $# -gt 0 ] || set -- "${recorded[@]:?the release lists no recorded page}" golden/*.golden
 
