@@ -39,8 +39,8 @@ func adaptFileFlag(cmd *cobra.Command) {
 	cmd.MarkFlagFilename("config", "hcl", "yaml", "yml")
 }
 
-// SourceOf returns how a command reads a cluster file. In a container, it has the server's variables, which override
-// the file. Elsewhere, a shell's variables may be another cluster's. So may those that no server would start with.
+// SourceOf returns how a command reads a cluster file. In a container, the variables that variablesFor selects override
+// the file, unless a server would refuse them. Elsewhere none does, because a shell's may be another cluster's.
 func SourceOf(file string, environ []string) config.Source {
 	if invocation.InContainer(environ) {
 		asServer := config.Source{File: file, Env: variablesFor(file, environ), AnyNode: true}
