@@ -128,6 +128,26 @@ func (l *laneIndex) recordAttempt(attempt, lane uint32) {
 	}
 }
 
+// headsOfAttempt returns the leases that an attempt has on the first messages of lanes.
+func (sc *scanner) headsOfAttempt(q *queue, attempt uint32) (heads []state.Lease) {
+	if _, hasLeases := sc.state.NextLeaseEnd(q.GroupQueue); !hasLeases {
+		return nil
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	l := sc.lanesOf(q)
+	for _, lane := range l.attempts[attempt] {
+		if len(l.byLane[lane]) == 0 {
+			continue
+		}
+		if status, head := sc.state.Standing(q.GroupQueue, l.byLane[lane][0]); status == state.Taken && head.Attempt == attempt {
+			heads = append(heads, head)
+		}
+	}
+	return heads
+}
+
 // pruneAttempts drops the attempts that no longer hold the first message of any lane. q.mu must be held.
 func (sc *scanner) pruneAttempts(q *queue) {
 	l := q.lanes
