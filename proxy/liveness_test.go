@@ -93,7 +93,7 @@ func TestRenewalsBehindABalancerWithAConnectionForEachRequest(t *testing.T) {
 }
 
 // The break is between the client and a balancer, and the proxy that sent the answer sees nothing of it.
-func TestAnEmptyCacheOnlyStopsTheRenewals(t *testing.T) {
+func TestACacheThatSeemsEmptyOnlyStopsTheRenewals(t *testing.T) {
 	for _, tt := range []struct {
 		name, language string
 		assignments    int32
@@ -106,14 +106,17 @@ func TestAnEmptyCacheOnlyStopsTheRenewals(t *testing.T) {
 		{"it had only one of three assignments at first", "GO", 3, 1024, 341, false, false},
 		{"its share for one of four assignments is empty", "GO", 4, 256, 256, false, false},
 		{"its share for one of 30 assignments is empty", "GO", 30, 34, 34, false, false},
-		{"Java names a new attempt after a break", "JAVA", 1, 1024, 1024, false, false},
+		{"Java may have dropped the assignment in between", "JAVA", 3, 512, 341, false, false},
+		{"Java has a larger cache", "JAVA", 1, 2048, 1024, false, false},
+		{"Java may have been told 256", "JAVA", 4, 256, 256, false, false},
+		{"Node has repeated its attempt at a new leader", "HTTP", 1, 1024, 1024, false, false},
 		{"it has the message", "GO", 1, 1024, 1023, false, true},
 		{"it is half full", "GO", 1, 1024, 512, false, true},
 		{"the room in one of 30 shares equals one of 31", "GO", 30, 33, 33, false, true},
 		{"the client always asks for 32", "GO", 1, 32, 32, false, true},
 		{"an earlier release has told it 256", "GO", 1, 256, 256, false, true},
 		{"an acknowledgement has proved the arrival", "GO", 1, 1024, 1024, true, true},
-		{"Python would have repeated its attempt", "PYTHON", 1, 1024, 1024, false, true},
+		{"Python always asks for 32", "PYTHON", 32, 32, 32, false, true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -141,6 +144,19 @@ func TestAnEmptyCacheOnlyStopsTheRenewals(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestTheEmptyCacheOfJavaProvesALoss(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &pushClient{script: newScript(t), language: "JAVA", connection: newConnection(), batch: 1024}
+		c.receive("first", 0, 0, 10, 11)
+		c.reconnect()
+		c.receive("second", 0, 0)
+
+		c.alive(t.Context(), 30*time.Second)
+		c.receive("third", 0, 0)
+		isBack(t, c.changed(), 10, 11)
+	})
 }
 
 func TestALostAnswerKeepsItsFirstLeaseWhenABalancerDelaysTheSign(t *testing.T) {

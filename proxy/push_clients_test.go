@@ -15,6 +15,7 @@ import (
 	"github.com/raftmq/raftmq/proxy/internal/brokers"
 	"github.com/raftmq/raftmq/proxy/internal/consume"
 	"github.com/raftmq/raftmq/proxy/internal/session"
+	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // asStockClient returns the context for the requests of one instance of a stock client.
@@ -85,20 +86,35 @@ func TestOrderedMessagesWaitForAClientThatWorksAfterItsGoodbye(t *testing.T) {
 }
 
 func TestNodeGetsTheRetryDelaysOfItsGroupThroughAnyMember(t *testing.T) {
-	for _, ordered := range []bool{false, true} {
+	const listed = `{"type":"CUSTOMIZED","customizedRetryPolicy":{"next":[1000,30000]}}`
+	for _, tt := range []struct {
+		ordered bool
+		policy  string
+		seconds []time.Duration
+	}{
+		{false, "", []time.Duration{5, 10, 20}},
+		{true, "", []time.Duration{5, 10, 20}},
+		{false, listed, []time.Duration{1, 30, 30}},
+		{true, listed, []time.Duration{1, 30, 30}},
+	} {
 		bubble(t, 3, func(t *testing.T, c *cluster) {
-			c.createGroup(ordered, 16, "T")
+			c.createGroup(tt.ordered, 16, "T")
+			group := protocol.DefaultSubscriptionGroupConfig("g")
+			group.ConsumeMessageOrderly = tt.ordered
+			group.GroupRetryPolicy = []byte(tt.policy)
+			c.sim.Must(c.admin.Admin().CreateGroup(c.sim.Ctx, "c", group))
 			send(t, c.dial(0), newMessage("T", "id"), pb.Code_OK)
 			node := asStockClient(t, "HTTP", "1.0.8")
 			m, _ := c.awaitDelivery(node)
 
-			for member, want := range []time.Duration{5 * time.Second, 10 * time.Second, 20 * time.Second} {
+			for member, seconds := range tt.seconds {
+				want := seconds * time.Second
 				_, err := c.dial(member).ChangeInvisibleDuration(node, &pb.ChangeInvisibleDurationRequest{
 					Group: groupG, Topic: topicT, ReceiptHandle: m.GetReceiptHandle(), InvisibleDuration: durationpb.New(want / 1000)})
 				c.sim.Must(err)
 				var waited time.Duration
 				if m, waited = c.awaitDelivery(node); waited != want {
-					t.Errorf("ordered %t, through member %d: retried after %v, want %v", ordered, member, waited, want)
+					t.Errorf("ordered %t, policy %q, through member %d: retried after %v, want %v", tt.ordered, tt.policy, member, waited, want)
 				}
 			}
 		})
@@ -117,31 +133,56 @@ func TestNodeGetsSmallAnswersAsOftenAsItAsks(t *testing.T) {
 	})
 }
 
-func TestASmallerRepeatedAttemptFreesAllMessageGroupsOfALostAnswer(t *testing.T) {
-	bubble(t, 3, func(t *testing.T, c *cluster) {
-		const count = 12
-		c.createGroup(true, 0, "T")
-		(&team{cluster: c}).offer(count)
-		java := asStockClient(t, "JAVA", "5.2.2")
-		req := pushReceive(count)
-		if lost := c.receiveThrough(java, 0, req); len(lost) != count {
-			t.Fatalf("the first answer has %d messages", len(lost))
-		}
+func TestARepeatedAttemptFreesAllMessageGroupsOfALostAnswer(t *testing.T) {
+	const count = 12
+	for _, tt := range []struct {
+		name           string
+		lost, repeated int32 // batch sizes
+		before, after  int   // leader changes around the lost answer
+	}{
+		{"it is smaller", count, 2, 0, 0},
+		{"other queues fill it", 2, 2, 0, 0},
+		{"it is smaller at a new leader", count, 2, 0, 1},
+		{"other queues fill it at a new leader", 2, 2, 0, 1},
+		{"its leader remembers an earlier answer", count, 2, 1, 2},
+	} {
+		bubble(t, 3, func(t *testing.T, c *cluster) {
+			c.createGroup(true, 0, "T")
+			(&team{cluster: c}).offer(count)
+			java := asStockClient(t, "JAVA", "5.2.2")
+			got := c.receiveThrough(java, 0, pushReceive(1))
 
-		req.BatchSize = 2
-		got := c.receiveThrough(java, 1, req)
-		pass(time.Second)
-		got = append(got, c.receiveThrough(java, 1, pushReceive(count))...)
-		firstAttempts := map[string]bool{}
-		for _, m := range got {
-			if m.SystemProperties.GetDeliveryAttempt() == 1 {
-				firstAttempts[string(m.Body)] = true
+			c.rotateLeader(tt.before)
+			req := pushReceive(tt.lost)
+			if len(c.receiveThrough(java, 0, req)) == 0 {
+				t.Fatalf("%s: the lost answer is empty", tt.name)
 			}
-		}
-		if len(got) != count || len(firstAttempts) != count {
-			t.Errorf("%d deliveries, with first attempts at %v", len(got), firstAttempts)
-		}
-	})
+			c.rotateLeader(tt.after)
+
+			req.BatchSize = tt.repeated
+			got = append(got, c.receiveThrough(java, 1, req)...)
+			pass(time.Second)
+			got = append(got, c.receiveThrough(java, 1, pushReceive(count))...)
+			firstAttempts := map[string]bool{}
+			for _, m := range got {
+				if m.SystemProperties.GetDeliveryAttempt() == 1 {
+					firstAttempts[string(m.Body)] = true
+				}
+			}
+			if len(got) != count || len(firstAttempts) != count {
+				t.Errorf("%s: %d deliveries, with first attempts at %v", tt.name, len(got), firstAttempts)
+			}
+		})
+	}
+}
+
+// rotateLeader makes the next member the leader, so many times.
+func (c *cluster) rotateLeader(times int) {
+	group := c.sim.Groups[0]
+	for range times {
+		group.TransferLeadership(group.Members[(c.leader()+1)%len(group.Members)])
+		pass(time.Second)
+	}
 }
 
 // After the restart of its server, an ordered instance repeats its receives within a second.

@@ -2,7 +2,6 @@ package consume
 
 import (
 	"context"
-	"maps"
 	"sync"
 	"time"
 
@@ -29,9 +28,31 @@ type assignments struct {
 	known         signal // isKnown was set
 	byQueue       bool   // a receive has named a single queue
 
-	lastUsed map[assignment]time.Time
-	pruned   time.Time
+	used         map[topicQueue]queueUse // at most defaultCache entries
+	count        int                     // the sum of the broker groups in used
+	pruned       time.Time
+	largestBatch int32 // of all receives
 }
+
+// topicQueue stands for one assignment in each broker group of the topic.
+type topicQueue struct {
+	topic string
+	queue int32
+}
+
+type queueUse struct {
+	brokerGroups int
+	last         time.Time
+}
+
+// cacheSign is what the batch size of a receive says about the client's messages of that assignment.
+type cacheSign int
+
+const (
+	cacheUnknown cacheSign = iota
+	cacheSeemsEmpty
+	cacheIsEmpty
+)
 
 // NoteRouteQuery records that the client has asked for a route.
 func (s *consumer) NoteRouteQuery() {
@@ -71,34 +92,47 @@ func (as *assignments) areQueues() (byQueue bool, pending <-chan struct{}) {
 	return as.byQueue, nil
 }
 
-// cacheShare records a receive for a, which the client has in each broker group of the topic, and returns how many
-// messages of one assignment a default cache holds. While some assignments are unknown, the result is too high.
-func (as *assignments) cacheShare(a assignment, brokerGroups []string, now time.Time) int32 {
+// noteBatch records a receive and interprets its batch size. A push consumer divides its cache among its assignments,
+// and asks for what is free, but for one message at least. While some assignments are unknown, there is no sign.
+//
+// A client that has ever asked for more may have a larger cache. Or it had fewer assignments then, and may still work
+// on messages that it stopped counting when it dropped one.
+func (as *assignments) noteBatch(q topicQueue, brokerGroups int, batchSize int32, now time.Time) cacheSign {
 	as.mu.Lock()
 	defer as.mu.Unlock()
-	if as.lastUsed == nil || len(as.lastUsed) > defaultCache {
-		as.lastUsed = map[assignment]time.Time{}
-	}
-	if now.Sub(as.pruned) > PollMax {
-		maps.DeleteFunc(as.lastUsed, func(_ assignment, used time.Time) bool { return now.Sub(used) > session.SessionExpiry })
-		as.pruned = now
-	}
+	as.pruneLocked(now)
+	as.count += brokerGroups - as.used[q].brokerGroups
+	as.used[q] = queueUse{brokerGroups, now}
+	as.largestBatch = max(as.largestBatch, batchSize)
 
-	for _, name := range brokerGroups {
-		as.lastUsed[assignment{a.topic, name, a.queue}] = now
+	// Earlier releases limited the batch size to BatchMax or PrefetchMax.
+	mayBeLimited := batchSize <= BatchMax || batchSize == PrefetchMax
+	switch {
+	case batchSize == 1, int(batchSize) != defaultCache/as.count:
+		return cacheUnknown
+	case batchSize < as.largestBatch, mayBeLimited:
+		return cacheSeemsEmpty
 	}
-	return int32(defaultCache / len(as.lastUsed))
+	return cacheIsEmpty
 }
 
-// showsEmptyCache reports whether the batch size of a receive says that the client has no message of an assignment. A
-// push consumer divides its cache among its assignments, and asks for what is free, but for one message at least. A
-// client that repeats its attempts needs no such sign.
-func (s *consumer) showsEmptyCache(a assignment, brokerGroups []string, batchSize int32) bool {
-	if s.repeatsAttempts() {
-		return false
+// pruneLocked forgets the assignments that the client no longer uses, and makes room for one more.
+func (as *assignments) pruneLocked(now time.Time) {
+	if as.used == nil || len(as.used) >= defaultCache {
+		as.used = map[topicQueue]queueUse{}
+		as.count = 0
 	}
-	share := s.assignments.cacheShare(a, brokerGroups, time.Now())
-	return batchSize == share && share > 1
+	if now.Sub(as.pruned) <= PollMax {
+		return
+	}
+
+	as.pruned = now
+	for q, use := range as.used {
+		if now.Sub(use.last) > session.SessionExpiry {
+			delete(as.used, q)
+			as.count -= use.brokerGroups
+		}
+	}
 }
 
 // ReceivesByQueue reports whether a push consumer gets an assignment for each queue. One that retries by itself gets

@@ -3,6 +3,7 @@ package consume
 import (
 	"context"
 	"encoding/json"
+	"math"
 	"time"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
@@ -16,7 +17,7 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// pushBatchSize exceeds the cache of a push consumer, so that it asks for what is free there; see showsEmptyCache.
+// pushBatchSize exceeds the cache of a push consumer, so that it asks for what is free there; see noteBatch.
 const pushBatchSize = 4096
 
 // Complete registers a consumer that has sent its settings, and adds the settings of its consumer group to them.
@@ -65,11 +66,31 @@ type groupPolicy struct {
 	} `json:"customizedRetryPolicy"`
 }
 
+func policyOf(group *protocol.SubscriptionGroupConfig) (own groupPolicy) {
+	_ = json.Unmarshal(group.GroupRetryPolicy, &own) // what does not parse is the default
+	return own
+}
+
+func (p *groupPolicy) listsDelays() bool {
+	return p.Type != "EXPONENTIAL" && p.Customized != nil && len(p.Customized.Next) > 0
+}
+
+// nodeRetryDelay returns the delay after a failed delivery to Node, counted from 1. That client cannot be told a list
+// of delays, but gets them all the same.
+func nodeRetryDelay(group *protocol.SubscriptionGroupConfig, delivery int) time.Duration {
+	if own := policyOf(group); own.listsDelays() {
+		delays := own.Customized.Next
+		return time.Duration(delays[min(delivery, len(delays))-1]) * time.Millisecond
+	}
+	policy := retryPolicy(group, true).GetExponentialBackoff()
+	delay := policy.GetInitial().AsDuration().Seconds() * math.Pow(float64(policy.GetMultiplier()), float64(delivery-1))
+	return time.Duration(min(delay, policy.GetMax().AsDuration().Seconds()) * float64(time.Second))
+}
+
 // retryPolicy says when a push consumer gets a message again that it could not consume.
 func retryPolicy(group *protocol.SubscriptionGroupConfig, onlyExponential bool) *pb.RetryPolicy {
 	policy := &pb.RetryPolicy{MaxAttempts: group.RetryMaxTimes + 1}
-	var own groupPolicy
-	_ = json.Unmarshal(group.GroupRetryPolicy, &own) // what does not parse is the default
+	own := policyOf(group)
 	e := own.Exponential
 	isValid := e != nil && e.Initial > 0 && e.Max >= e.Initial && e.Multiplier >= 1
 	switch {
@@ -77,7 +98,7 @@ func retryPolicy(group *protocol.SubscriptionGroupConfig, onlyExponential bool) 
 		policy.Strategy = Exponential(time.Duration(e.Initial)*time.Millisecond, time.Duration(e.Max)*time.Millisecond, e.Multiplier)
 	case own.Type == "EXPONENTIAL" || onlyExponential:
 		policy.Strategy = Exponential(5*time.Second, 2*time.Hour, 2)
-	case own.Customized != nil && len(own.Customized.Next) > 0:
+	case own.listsDelays():
 		policy.Strategy = customized(own.Customized.Next)
 	default:
 		policy.Strategy = customized(defaultDelays)

@@ -71,7 +71,7 @@ func newReceive(ctx context.Context, req *pb.ReceiveMessageRequest) (*receive, e
 	isPush := req.AutoRenew || r.consumer.ClientType() == pb.ClientType_LITE_PUSH_CONSUMER
 	r.broker = names[0]
 	if isPush {
-		r.forPush(ctx, req, lease, names)
+		r.forPush(ctx, req, lease, len(names))
 	} else {
 		r.others = names[1:]
 	}
@@ -103,7 +103,7 @@ func newReceive(ctx context.Context, req *pb.ReceiveMessageRequest) (*receive, e
 }
 
 // forPush turns r into the receive of a push consumer.
-func (r *receive) forPush(ctx context.Context, req *pb.ReceiveMessageRequest, lease time.Duration, brokerGroups []string) {
+func (r *receive) forPush(ctx context.Context, req *pb.ReceiveMessageRequest, lease time.Duration, brokerGroups int) {
 	s, queue := r.consumer, req.MessageQueue
 	group := s.Cluster.Groups.Of(ctx, req.Group.Name)
 	r.push = &pushAnswer{
@@ -112,14 +112,15 @@ func (r *receive) forPush(ctx context.Context, req *pb.ReceiveMessageRequest, le
 		connection:   session.ConnectionOf(ctx),
 		consumer:     s,
 		piecemeal:    s.keepsPartialAnswers(),
-		brokerGroups: len(brokerGroups),
+		brokerGroups: brokerGroups,
 		group:        req.Group.Name,
 		retries:      group.RetryMaxTimes,
 		listeners:    topicattr.Listeners(group.Attributes),
 		isOrdered:    group.ConsumeMessageOrderly,
 		wanted:       int(min(req.BatchSize, PrefetchMax)),
 	}
-	r.push.isCacheEmpty = s.showsEmptyCache(r.push.assignment, brokerGroups, req.BatchSize)
+	sign := s.assignments.noteBatch(topicQueue{r.topic.Name, queue.Id}, brokerGroups, req.BatchSize, time.Now())
+	r.push.cache = min(sign, s.strongestCacheSign())
 	if r.push.listeners == 0 && s.isNode(nil) { // it starts every message in its cache
 		r.push.listeners = unlimitedListeners
 	}
