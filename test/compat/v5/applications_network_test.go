@@ -1,20 +1,18 @@
 package v5
 
 import (
-	"crypto/x509"
-	"encoding/pem"
 	"fmt"
 	"io"
 	"net"
-	"net/http/httptest"
 	"os/exec"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 )
 
-// nginxFile takes the servers, and the addresses for plain text and for TLS.
+// nginxFile takes the servers and its own address. It borrows a node's certificate.
 const nginxFile = `daemon off;
 master_process off;
 pid nginx.pid;
@@ -28,11 +26,10 @@ http {
   scgi_temp_path temp;
   upstream nodes { server %s; }
   server {
-    listen %s http2;
     listen %s http2 ssl;
-    ssl_certificate cert.pem;
-    ssl_certificate_key key.pem;
-    location / { grpc_pass grpc://nodes; }
+    ssl_certificate tls/n0.pem;
+    ssl_certificate_key tls/n0.key;
+    location / { grpc_pass grpcs://nodes; }
   }
 }
 `
@@ -43,16 +40,7 @@ func (s *site) startNginx(t *testing.T) {
 		missing(t, err)
 	}
 
-	lender := httptest.NewTLSServer(nil) // the clients accept any certificate
-	lender.Close()
-	key, err := x509.MarshalPKCS8PrivateKey(lender.TLS.Certificates[0].PrivateKey)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.write(t, "key.pem", pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}))
-	s.write(t, "cert.pem", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: lender.Certificate().Raw}))
-
-	s.write(t, "nginx.conf", fmt.Appendf(nil, nginxFile, strings.Join(s.grpc, "; server "), s.nginxPlain, s.nginxTLS))
+	s.write(t, "nginx.conf", fmt.Appendf(nil, nginxFile, strings.Join(s.grpc, "; server "), s.nginx))
 	s.spawn(t, nginx, "-p", s.dir, "-c", "nginx.conf", "-e", "stderr")
 }
 
@@ -67,6 +55,7 @@ type link struct {
 	mu    sync.Mutex
 	moves int // how often the target has changed
 	open  []net.Conn
+	since time.Time // when the first of open was made
 }
 
 func startLink(t *testing.T, targets []string) *link {
@@ -113,12 +102,22 @@ func (l *link) connect(client net.Conn) net.Conn {
 	}
 	for range l.targets {
 		if server, err := net.Dial("tcp", l.targets[l.moves%len(l.targets)]); err == nil {
+			if len(l.open) == 0 {
+				l.since = time.Now()
+			}
 			l.open = append(l.open, client)
 			return server
 		}
 		l.moves++
 	}
 	return nil
+}
+
+// connectedSince returns when the client first connected after the last reset.
+func (l *link) connectedSince() time.Time {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.since
 }
 
 // reset ends all connections.

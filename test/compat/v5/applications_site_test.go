@@ -20,31 +20,25 @@ const (
 	sitePorts  = 30
 )
 
-// siteBrokerBlock takes the name of a broker group and its peer blocks. See brokerBlock for the timeouts.
-const siteBrokerBlock = `broker %q {
-  vip_channel = false
-  raft {
-    heartbeat_timeout = "10s"
-    election_timeout  = "10s"
-    lease_timeout     = "10s"
-  }
-  store {
-    commitlog_file_size = "16MiB"
-    disk_free_min       = "64MiB"
-    disk_reserve        = "16MiB"
-  }
-%s}
-`
+// siteSettings are added to the blocks of these names in the cluster file. See brokerBlock for the timeouts.
+var siteSettings = map[string]string{
+	"defaults": `vip_channel = false`,
+	"raft": `heartbeat_timeout = "10s"
+		election_timeout = "10s"
+		lease_timeout = "10s"`,
+	"store": `commitlog_file_size = "16MiB"
+		disk_free_min = "64MiB"
+		disk_reserve = "16MiB"`,
+}
 
-// site is a cluster whose broker groups share the same nodes, with nginx in front of them.
+// site is a cluster from "config init --secure", with nginx in front of its nodes.
 type site struct {
-	dir        string
-	tool       string // the program for commands
-	namesrv    string
-	nodes      [siteNodes]*exec.Cmd
-	grpc       []string
-	nginxPlain string
-	nginxTLS   string
+	dir     string
+	tool    string // the program for commands
+	namesrv string
+	nodes   [siteNodes]*exec.Cmd
+	grpc    []string
+	nginx   string
 }
 
 // startSite runs a site until the test ends. Its number chooses its ports.
@@ -55,21 +49,8 @@ func startSite(t *testing.T, number int, binary string) *site {
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	first := cluster.ports + number*sitePorts
-	s := &site{dir: dir, tool: binary, namesrv: loopback(first), nginxPlain: loopback(first + 1), nginxTLS: loopback(first + 2)}
-
-	var peers [siteGroups]string
-	for n := range siteNodes {
-		admin := first + 3 + n*(2+2*siteGroups)
-		s.grpc = append(s.grpc, loopback(admin+1))
-		for g := range peers {
-			peers[g] += fmt.Sprintf(peerBlock, n, admin+2+2*g, admin+3+2*g, admin, admin+1)
-		}
-	}
-	text := fmt.Appendf(nil, "data_dir = \"data\"\nlinger = \"1s\"\n"+namesrvBlock, s.namesrv)
-	for g := range peers {
-		text = fmt.Appendf(text, siteBrokerBlock, brokerName(g), peers[g])
-	}
-	s.write(t, "cluster.hcl", text)
+	s := &site{dir: dir, tool: binary, namesrv: loopback(first), nginx: loopback(first + 1)}
+	s.configure(t, first+2)
 
 	s.startNginx(t)
 	s.spawn(t, binary, "namesrv", "-c", "cluster.hcl")
@@ -77,7 +58,58 @@ func startSite(t *testing.T, number int, binary string) *site {
 		s.startNode(t, n, binary)
 	}
 	s.awaitHealth(t)
+
+	s.write(t, "user.password", []byte(application.password))
+	s.repeat(t, "user", "create", application.user, "--password-file", "user.password")
+	s.repeat(t, "acl", "allow", application.user, "sub", "Topic:row-*", "Group:row-*")
 	return s
+}
+
+// configure writes the cluster file, its secrets and its certificates. The ports of the nodes begin at first.
+func (s *site) configure(t *testing.T, first int) {
+	create := s.process(s.tool, "config", "init", "cluster.hcl", "--secure", "--hosts", "127.0.0.1,127.0.0.1,127.0.0.1")
+	if out, err := create.CombinedOutput(); err != nil {
+		t.Fatalf("raftmq config init: %v: %s", err, out)
+	}
+	text, err := os.ReadFile(filepath.Join(s.dir, "cluster.hcl"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	replace := func(pattern, format string, args ...any) {
+		found := regexp.MustCompile(pattern)
+		if !found.Match(text) {
+			t.Fatalf("the cluster file has no %s:\n%s", pattern, text)
+		}
+		text = found.ReplaceAll(text, fmt.Appendf(nil, format, args...))
+	}
+
+	replace(`data_dir = .*`, "data_dir = %q\nlinger = %q", "data", "1s")
+	replace(`namesrv \{`, "$0\nlisten = %q\naddrs = [%[1]q]", s.namesrv)
+	for block, settings := range siteSettings {
+		replace(block+` \{`, "$0\n%s", settings)
+	}
+	for g := range siteGroups {
+		replace(fmt.Sprintf(`(broker %q) .*`, brokerName(g)), "$1 { port_offset = %d }", 2*g)
+	}
+	for n := range siteNodes {
+		port := first + n*(2+2*siteGroups)
+		s.grpc = append(s.grpc, loopback(port))
+		replace(fmt.Sprintf(`(id = "n%d").*\}`, n), "$1, grpc = %q, admin = %q, raft = %q, client = %q }",
+			loopback(port), loopback(port+1), loopback(port+2), loopback(port+3))
+	}
+	s.write(t, "cluster.hcl", text)
+
+	if err := os.RemoveAll(filepath.Join(s.dir, "raftmq")); err != nil { // the new context has the default ports
+		t.Fatal(err)
+	}
+}
+
+// process returns a command that runs in the site's directory, and keeps away from the user's contexts.
+func (s *site) process(binary string, args ...string) *exec.Cmd {
+	command := exec.Command(binary, args...)
+	command.Dir = s.dir
+	command.Env = append(os.Environ(), "HOME="+s.dir, "XDG_CONFIG_HOME="+s.dir)
+	return command
 }
 
 func (s *site) write(t *testing.T, name string, content []byte) {
@@ -89,8 +121,7 @@ func (s *site) write(t *testing.T, name string, content []byte) {
 // spawn runs a server until the test ends, and shows the end of its log if the test has failed.
 func (s *site) spawn(t *testing.T, binary string, args ...string) *exec.Cmd {
 	var log bytes.Buffer
-	server := exec.Command(binary, args...)
-	server.Dir = s.dir
+	server := s.process(binary, args...)
 	server.Stderr = &log
 	if err := server.Start(); err != nil {
 		t.Fatal(err)
@@ -129,19 +160,15 @@ func (s *site) awaitHealth(t *testing.T) { s.repeat(t, "cluster", "status") }
 
 // endpointsFor returns the addresses to which the client of a row may connect.
 func (s *site) endpointsFor(r row) []string {
-	switch {
-	case r.route == direct:
+	if r.route == direct {
 		return s.grpc
-	case r.client == "python" || r.client == "node": // the others use TLS by default
-		return []string{s.nginxPlain}
 	}
-	return []string{s.nginxTLS}
+	return []string{s.nginx}
 }
 
 func (s *site) command(input []byte, args ...string) ([]byte, error) {
 	var complaints bytes.Buffer
-	command := exec.Command(s.tool, append(args, "-c", "cluster.hcl")...)
-	command.Dir = s.dir
+	command := s.process(s.tool, append(args, "-c", "cluster.hcl")...)
 	command.Stdin = bytes.NewReader(input)
 	command.Stderr = &complaints
 	out, err := command.Output()

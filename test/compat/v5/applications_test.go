@@ -160,7 +160,8 @@ func (a *app) start(t *testing.T, turns chan struct{}) {
 }
 
 func (a *app) addInstance(t *testing.T) {
-	d := ownDriver(t, a.client, a.link.address, login{})
+	trust := "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH=" + filepath.Join(a.site.dir, "tls", "ca.pem")
+	d := ownDriver(t, a.client, a.link.address, application, "DRIVER_TLS=1", trust)
 	t.Cleanup(d.kill)
 	a.instances = append(a.instances, d)
 	eventually(t, func() error { // on a busy machine, the first request of a process can time out

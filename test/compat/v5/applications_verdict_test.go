@@ -84,6 +84,11 @@ func (a *app) judge() *verdict {
 	v := &verdict{faults: map[string][]string{}}
 	runsByBody := a.runsByBody()
 	busyUntil := map[int]time.Time{} // by key, if ordered: the end of the last run of the previous step
+	var returned time.Time
+	if a.event == outage { // clients connect again after random pauses, which say nothing about the server
+		returned = a.link.connectedSince()
+	}
+
 	for _, j := range a.sent {
 		runs := runsByBody[j.body()]
 		if !slices.ContainsFunc(runs, func(r jobRun) bool { return !r.fails }) {
@@ -92,7 +97,7 @@ func (a *app) judge() *verdict {
 		}
 
 		began := runs[0].began
-		v.longestWait = max(v.longestWait, min(began.Sub(j.stored), began.Sub(busyUntil[j.key])))
+		v.longestWait = max(v.longestWait, min(began.Sub(j.stored), began.Sub(busyUntil[j.key]), began.Sub(returned)))
 		if early := busyUntil[j.key].Sub(began); early > clockSlack {
 			v.add(faultReordered, "%q began %v before the previous step had ended", j.body(), early)
 		}

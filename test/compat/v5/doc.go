@@ -30,12 +30,12 @@
 // suspends its lite topic for three seconds when the driver first sees it.
 //
 // A push consumer may have a number of "listeners", or with Node be "synchronous". The driver in java-5.0.7/ knows only
-// "push" and "stop".
+// "push" and "stop". Java and Go always use TLS; the push consumers for Node and Python do if DRIVER_TLS is set.
 //
 // # Applications
 //
 // TestApplications takes a table of push consumers (applications_rows_test.go) through events, on clusters of its own
-// without credentials (applications_site_test.go, applications_network_test.go), and judges the calls of their
+// from "config init --secure" (applications_site_test.go, applications_network_test.go), and judges the calls of their
 // listeners (applications_verdict_test.go).
 //
 // # Examples

@@ -128,20 +128,21 @@ func driverOf(t *testing.T, client string) *driver {
 	return d
 }
 
-// ownDriver starts a driver for another endpoint. The caller stops or kills it.
-func ownDriver(t *testing.T, client, endpoint string, as login) *driver {
+// ownDriver starts a driver for another endpoint, with further environment variables. The caller stops or kills it.
+func ownDriver(t *testing.T, client, endpoint string, as login, variables ...string) *driver {
 	t.Helper()
 	build(t, client)
-	d, err := startDriver(client, endpoint, as)
+	d, err := startDriver(client, endpoint, as, variables...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return d
 }
 
-func startDriver(client, endpoint string, as login) (*driver, error) {
+func startDriver(client, endpoint string, as login, variables ...string) (*driver, error) {
 	d := &driver{client: client, asked: map[int]chan answer{}, process: exec.Command(scripts, client, endpoint), ended: make(chan struct{})}
 	d.process.Env = append(as.environment(), "TZ="+zoneOf(client), fmt.Sprintf("REQUEST_TIMEOUT=%.0f", requestTimeout.Seconds()))
+	d.process.Env = append(d.process.Env, variables...)
 	d.process.Stderr = os.Stderr
 	var err error
 	if d.in, err = d.process.StdinPipe(); err != nil {

@@ -11,7 +11,8 @@ const quiet = { info() {}, debug() {}, warn() {}, error() {} };
 const COMMIT = 1, ROLLBACK = 2, SQL = 2, TAG = 1; // the numbers of TransactionResolution and FilterType
 const { ROCKETMQ_ACCESS_KEY: accessKey, ROCKETMQ_SECRET_KEY: accessSecret } = process.env;
 const sessionCredentials = accessKey ? { accessKey, accessSecret } : undefined;
-const options = { endpoints, requestTimeout, sessionCredentials, namespace: '', logger: process.env.VERBOSE ? console : quiet };
+const sslEnabled = Boolean(process.env.DRIVER_TLS);
+const options = { endpoints, requestTimeout, sslEnabled, sessionCredentials, namespace: '', logger: process.env.VERBOSE ? console : quiet };
 const clients = new Map();
 const held = [];
 const suspended = new Set();

@@ -133,6 +133,7 @@ def start(r, consumer):
 
 def push(r):
     return start(r, PushConsumer(configuration(), r["group"].split("/")[0], Listener(r["group"]), subscription(r),
+                                 tls_enable=bool(os.environ.get("DRIVER_TLS")),
                                  consumption_thread_count=r.get("listeners", 20)))
 
 

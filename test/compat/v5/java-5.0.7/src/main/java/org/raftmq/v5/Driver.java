@@ -12,12 +12,13 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.apache.rocketmq.client.apis.ClientConfiguration;
 import org.apache.rocketmq.client.apis.ClientServiceProvider;
+import org.apache.rocketmq.client.apis.StaticSessionCredentialsProvider;
 import org.apache.rocketmq.client.apis.consumer.ConsumeResult;
 import org.apache.rocketmq.client.apis.consumer.FilterExpression;
 import org.apache.rocketmq.client.apis.consumer.PushConsumer;
 import org.apache.rocketmq.client.apis.message.MessageView;
 
-/** The driver of the Java client 5.0.7, which lacks much that the other Java driver uses. It runs one push consumer, without credentials. */
+/** The driver of the Java client 5.0.7, which lacks much that the other Java driver uses. It runs one push consumer. */
 public final class Driver {
     private record Request(int n, @SerializedName("do") String action, String group, String topic, int listeners) {
     }
@@ -46,8 +47,9 @@ public final class Driver {
 
     private static PushConsumer push(String endpoint, Request r) throws Exception {
         Duration timeout = Duration.ofSeconds(Long.parseLong(System.getenv("REQUEST_TIMEOUT")));
+        var login = new StaticSessionCredentialsProvider(System.getenv("ROCKETMQ_ACCESS_KEY"), System.getenv("ROCKETMQ_SECRET_KEY"));
         return ClientServiceProvider.loadService().newPushConsumerBuilder()
-            .setClientConfiguration(ClientConfiguration.newBuilder().setEndpoints(endpoint).setRequestTimeout(timeout).build())
+            .setClientConfiguration(ClientConfiguration.newBuilder().setEndpoints(endpoint).setRequestTimeout(timeout).setCredentialProvider(login).build())
             .setConsumerGroup(r.group)
             .setSubscriptionExpressions(Map.of(r.topic, FilterExpression.SUB_ALL))
             .setConsumptionThreadCount(r.listeners)
