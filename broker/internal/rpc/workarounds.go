@@ -36,11 +36,15 @@ func (r *Request) ReplyError(resp *remoting.Command) {
 	}
 }
 
+// IsFromOwnClient reports whether r comes from package client, which names raftmq's version, unlike the stock Go client.
+func (r *Request) IsFromOwnClient() bool {
+	return r.Language == protocol.Go && r.Version == protocol.Version
+}
+
 // DelayForGoClient is for what rocketmq-client-go 2.1.2 asks without a look at the code of the answer, and waits 3 s for: findConsumerList would find an empty
-// list and let all queues go until it asks again after 20 s, and sendMessageBack would never see the message again. Package client, which names our own
-// version, looks at codes.
+// list and let all queues go until it asks again after 20 s, and sendMessageBack would never see the message again. Package client looks at codes.
 func DelayForGoClient(r *Request, _ *remoting.Command) time.Duration {
-	if r.Language != protocol.Go || r.Version == protocol.Version {
+	if r.Language != protocol.Go || r.IsFromOwnClient() {
 		return 0
 	}
 	return 3500 * time.Millisecond
