@@ -23,7 +23,11 @@ func (f found) damaged(reason string) error {
 
 // read reads size bytes from the start of f. It allocates: the result is the caller's.
 func (l *Log) read(f found, size int64) ([]byte, error) {
-	b := make([]byte, size)
+	return l.readInto(f, make([]byte, size))
+}
+
+// readInto is read with the caller's buffer, which it fills and returns.
+func (l *Log) readInto(f found, b []byte) ([]byte, error) {
 	call := l.calls.begin()
 	n, err := f.seg.file.ReadAt(b, f.seg.fileOffset(f.at.position))
 	l.calls.end(call)

@@ -2,6 +2,7 @@ package commitlog
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/raftmq/raftmq/internal/offset"
@@ -14,6 +15,8 @@ const scrubChunk = 256 << 10
 // the segment that is appended to, a *DamageError at the first record that is bad, or the error of ctx. OnDamage is called as for any
 // other read. progress, if not nil, is told of every piece that was read. It may run beside everything else; what retention removes
 // under it is left out. The page cache may answer for what was written lately: damage on the disk shows once it does not.
+//
+// It ends at the latest where the log ended at the call, so it also ends on a log that grows faster than rate.
 func (l *Log) Scrub(ctx context.Context, rate int64, progress func(bytes int64)) error {
 	return l.ScrubFrom(ctx, 0, rate, func(_ offset.Index, bytes int64) {
 		if progress != nil {
@@ -25,7 +28,9 @@ func (l *Log) Scrub(ctx context.Context, rate int64, progress func(bytes int64))
 // ScrubFrom is Scrub from an index on. progress is told of every record that was verified.
 func (l *Log) ScrubFrom(ctx context.Context, first offset.Index, rate int64, progress func(index offset.Index, bytes int64)) error {
 	p := pacer{rate: rate, began: time.Now()}
-	for index := first; ; index++ {
+	end := l.NextIndex()
+	var record []byte
+	for index := first; index < end; index++ {
 		f, err := withPlaces(l, func() (found, error) { return l.findSealed(&index) })
 		if err == ErrNotFound {
 			return nil
@@ -34,7 +39,10 @@ func (l *Log) ScrubFrom(ctx context.Context, first offset.Index, rate int64, pro
 			l.suspect(err)
 			return err
 		}
-		_, err = l.readEntry(f)
+		record = slices.Grow(record[:0], int(f.size))[:f.size]
+		if _, err = l.readInto(f, record); err == nil {
+			_, err = l.checkRecord(f, record)
+		}
 		f.seg.release()
 		if err != nil && !l.removedSince(f.removals) {
 			l.suspect(err)
@@ -45,6 +53,7 @@ func (l *Log) ScrubFrom(ctx context.Context, first offset.Index, rate int64, pro
 			return err
 		}
 	}
+	return nil
 }
 
 // findSealed looks up the record of index, or the first retained one behind it. ErrNotFound: it is in the segment that is appended to.

@@ -3,6 +3,7 @@ package commitlog
 import (
 	"context"
 	"errors"
+	"slices"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -122,4 +123,27 @@ func TestStalledCoversReads(t *testing.T) {
 		}
 		must(t, l.Close())
 	})
+}
+
+func TestAScrubEndsHoweverFastTheLogGrows(t *testing.T) {
+	for _, growth := range []int{1, 3} { // records that are appended for each one that is verified
+		synctest.Test(t, func(t *testing.T) {
+			const records, size = 30, 10_000
+			o := small(vfs.NewMem())
+			o.SegmentBytes = 4 * size
+			l := mustOpen(t, o)
+			must(t, l.Append(entriesFrom(1, 1, slices.Repeat([]int{size}, records)...)))
+
+			verified := 0
+			must(t, l.Scrub(t.Context(), 1<<20, func(int64) {
+				verified++
+				if verified < 3*records {
+					must(t, l.Append(entriesFrom(l.NextIndex(), 1, slices.Repeat([]int{size}, growth)...)))
+				}
+			}))
+			if verified != records {
+				t.Errorf("with a growth of %d, a pass over %d records has verified %d", growth, records, verified)
+			}
+		})
+	}
 }
