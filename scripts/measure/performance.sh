@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # Measures raftmq beside Apache RocketMQ and NATS JetStream, and writes the tables and the chart of docs/performance.md. Let nothing else run meanwhile.
 #
-#   scripts/measure/performance.sh [FLAG…]   measures; -help lists the flags, such as -baseline PROGRAM and -limit 20m
-#   scripts/measure/performance.sh -rounds 0 measures only the mixed workload
-#   scripts/measure/performance.sh prepare   only downloads and compiles, into ~/.cache/raftmq/performance
-#   scripts/measure/performance.sh -render   writes the page again from the raw results, performance.jsonl beside it
+#   scripts/measure/performance.sh [FLAG…]     measures; -help lists the flags, such as -baseline PROGRAM and -limit 20m
+#   scripts/measure/performance.sh -rounds 0   measures only the mixed workload
+#   scripts/measure/performance.sh -sustained  measures a stock producer and consumer together, which the usual run leaves out
+#   scripts/measure/performance.sh prepare     only downloads and compiles, into ~/.cache/raftmq/performance
+#   scripts/measure/performance.sh -render     writes the page again from the raw results beside it
 #
 # It needs Linux with user namespaces and /dev/net/tun, ip, Go, a JDK 17, Maven, 20 GB of memory, and 15 GB in TMPDIR, on the disk under test.
 # RAFTMQ names a program to measure instead of this source. test/performance/doc.go describes the method.

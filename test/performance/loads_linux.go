@@ -39,7 +39,7 @@ func (r *runner) bench(s *system, d time.Duration, kind string, flags ...string)
 // withProducer starts a Java producer, and calls use for each number of threads.
 func (r *runner) withProducer(protocol, address string, threads []int, use func(threads int) error) error {
 	topic := stockTopic
-	if protocol == "e2e" { // its consumer must find no backlog
+	if protocol == "e2e" || protocol == "sustained" { // its consumer must find no backlog
 		topic = e2eTopic
 	}
 	err := retry(patience/2, func() error {
@@ -89,6 +89,11 @@ func (r *runner) sampleSends(s *system, threads int, d time.Duration, x sample) 
 
 func (r *runner) remoting(s *system, d time.Duration) error {
 	return r.stockSends(s, remotingLength*d, "remoting", s.nameServer, threadCounts, sample{Section: remotingSection})
+}
+
+// sustained runs a producer and a push consumer of the 4.x protocol.
+func (r *runner) sustained(s *system, d time.Duration) error {
+	return r.stockSends(s, remotingLength*d, "sustained", s.nameServer, []int{e2eThreads}, sample{Section: sustainedSection})
 }
 
 func (r *runner) grpc(s *system, d time.Duration) error {

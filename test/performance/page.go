@@ -33,6 +33,10 @@ var (
 	pops          = figure{title: "`raftmq bench receive`, popped msg/s", section: popSection, level: popsInFlight, value: rate}
 	acks          = figure{title: "`raftmq bench receive`, acknowledged msg/s", section: ackSection, level: popsInFlight, value: rate}
 
+	sustainedFigures = []figure{
+		{title: "Sent and consumed, msg/s", section: sustainedSection, level: e2eThreads, value: rate},
+		{title: "CPU of all servers per message, µs", section: sustainedSection, level: e2eThreads, value: cpu},
+	}
 	grpcE2EFigures = []figure{
 		{title: "Java producer and push consumer, msg/s", section: grpcE2ESection, level: e2eThreads, value: rate},
 		{title: "Java producer and push consumer, CPU per message, µs", section: grpcE2ESection, level: e2eThreads, value: cpu},
@@ -63,22 +67,32 @@ func render(o *options, out io.Writer) error {
 	}
 	fmt.Fprint(out, r.comparison())
 
-	pagePath, chartPath := filepath.Join(o.docs, "performance.md"), filepath.Join(o.docs, chartFile)
-	old, err := os.ReadFile(pagePath)
-	if err != nil {
-		return err
+	if o.isSustained {
+		err = writePage(o.docs, r.sustainedBlocks())
+	} else {
+		chartPath := filepath.Join(o.docs, chartFile)
+		err = errors.Join(writePage(o.docs, r.blocks()), os.MkdirAll(filepath.Dir(chartPath), 0o755), os.WriteFile(chartPath, r.chart(), 0o644))
 	}
-	page, err := fill(string(old), r.blocks())
-	if err != nil {
-		return err
-	}
-	err = errors.Join(os.WriteFile(pagePath, []byte(page), 0o644), os.MkdirAll(filepath.Dir(chartPath), 0o755), os.WriteFile(chartPath, r.chart(), 0o644))
 	for _, x := range r.samples {
 		if x.Section == failureSection {
 			err = errors.Join(err, fmt.Errorf("round %d lacks samples of %s", x.Round, x.System))
 		}
 	}
 	return err
+}
+
+// writePage puts blocks into the page in the directory docs.
+func writePage(docs string, blocks map[string]string) error {
+	name := filepath.Join(docs, "performance.md")
+	old, err := os.ReadFile(name)
+	if err != nil {
+		return err
+	}
+	page, err := fill(string(old), blocks)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(name, []byte(page), 0o644)
 }
 
 // fill replaces the text between <!--NAME--> and <!--/NAME--> with each block.
@@ -104,7 +118,7 @@ func (r *results) blocks() map[string]string {
 	everyMode := []string{raftmq, rocketMQSync, rocketMQAsync, rocketMQSingle}
 	withoutAsync := []string{raftmq, rocketMQSync, rocketMQSingle}
 	return map[string]string{
-		"setting": fmt.Sprintf("All figures are those of %s, on %s. The peers are %s. The comparisons come from one run of `scripts/measure/performance.sh %s`.\n",
+		"setting": fmt.Sprintf("Unless noted, the figures are those of %s, on %s. The peers are %s. The comparisons come from one run of `scripts/measure/performance.sh %s`.\n",
 			r.Version, r.Machine, r.Peers, r.Flags),
 		"remoting":   r.table(threadRates(remotingSection), everyMode...),
 		"send-costs": r.table(sendCosts, everyMode...),
@@ -116,6 +130,12 @@ func (r *results) blocks() map[string]string {
 		"latency": r.table([]figure{sendLatency, steadyLatency}, withoutAsync...) +
 			fmt.Sprintf("\n![p99 latency against offered load](%s)\n", chartFile),
 	}
+}
+
+func (r *results) sustainedBlocks() map[string]string {
+	table := r.table(sustainedFigures, raftmq, rocketMQSync, rocketMQAsync, rocketMQSingle)
+	method := fmt.Sprintf("This table is of %s, on %s: `scripts/measure/performance.sh %s`.", r.Version, r.Machine, r.Flags)
+	return map[string]string{"sustained": table + "\n" + method + "\n"}
 }
 
 func grpcFigures() (figures []figure) {
@@ -176,7 +196,7 @@ func (r *results) comparison() string {
 		rates = append(rates, f)
 	}
 	rows := ""
-	figures := slices.Concat(rates, costs, []figure{sendLatency, steadyLatency, pops, acks})
+	figures := slices.Concat(sustainedFigures, rates, costs, []figure{sendLatency, steadyLatency, pops, acks})
 	for _, f := range grpcE2EFigures {
 		f.title = "gRPC: " + f.title
 		figures = append(figures, f)
@@ -186,6 +206,9 @@ func (r *results) comparison() string {
 		figures = append(figures, f)
 	}
 	for _, f := range figures {
+		if len(r.matching(raftmq, f)) == 0 {
+			continue
+		}
 		rocketMQ := rocketMQSync
 		if f.section == grpcE2ESection {
 			rocketMQ = rocketMQProxy

@@ -3,7 +3,9 @@ package main
 import (
 	"bytes"
 	"encoding/xml"
+	"io"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -46,5 +48,32 @@ func TestInterruptedRunIsRendered(t *testing.T) {
 	}
 	if svg := r.chart(); xml.Unmarshal(svg, new(struct{})) != nil || bytes.Count(svg, []byte("<circle")) != 1 {
 		t.Errorf("want well-formed SVG, with a point only before the overload:\n%s", svg)
+	}
+}
+
+func TestSustainedRunWritesOnlyItsTable(t *testing.T) {
+	const otherBlock = "<!--remoting-->kept<!--/remoting-->"
+	o := &options{docs: t.TempDir(), isSustained: true}
+	pageFile := filepath.Join(o.docs, "performance.md")
+	for name, text := range map[string]string{
+		pageFile:        otherBlock + "<!--sustained--><!--/sustained-->",
+		o.resultsFile(): `{} {"system":"raftmq","section":"sustained","level":128,"messages_per_second":9000,"server_cpu_us":90}`,
+	} {
+		if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	if err := render(o, io.Discard); err != nil {
+		t.Fatal(err)
+	}
+	page, _ := os.ReadFile(pageFile)
+	for _, want := range []string{otherBlock, "| raftmq (1) | 9,000 | 90.0 |"} {
+		if !strings.Contains(string(page), want) {
+			t.Errorf("the page lacks %q:\n%s", want, page)
+		}
+	}
+	if _, err := os.Stat(filepath.Join(o.docs, chartFile)); err == nil {
+		t.Error("the chart was replaced")
 	}
 }

@@ -42,12 +42,23 @@ func newTurn(s *system, loads ...load) *turn {
 
 // plan returns the three parts of a run. Each ends before the next begins, so a time limit cuts the later ones. Each
 // begins with RocketMQ, whose warm-up is also that of the Java client. The mixed workload is last, because RocketMQ
-// keeps its topics.
+// keeps its topics. With -sustained there is only one part, for which the JVMs are warmed up with a consumer.
 func (r *runner) plan() (first, second, mixed []*turn) {
 	ours := r.raftmqSystem(raftmq, r.raftmq, 3)
 	single := r.rocketMQSystem(rocketMQSingle, "single.sh", 22000, r.warmUp)
 	replicated := r.rocketMQSystem(rocketMQSync, "replicated.sh", 22100, r.warmUp*4/3, "SYNC_FLUSH")
 	unflushed := r.rocketMQSystem(rocketMQAsync, "replicated.sh", 22400, r.warmUp*4/3, "ASYNC_FLUSH")
+	other := r.raftmqSystem(baseline, r.baseline, 3)
+	if r.isSustained {
+		for _, s := range []*system{single, unflushed, replicated, ours} {
+			first = append(first, newTurn(s, r.sustained))
+		}
+		if r.baseline != "" {
+			first = append(first, newTurn(other, r.sustained))
+		}
+		return first, nil, nil
+	}
+
 	first = []*turn{newTurn(single, r.steady, r.remoting), newTurn(unflushed, r.remoting), newTurn(replicated, r.steady, r.remoting),
 		newTurn(ours, r.steady, r.remoting, r.pop)}
 	mixed = []*turn{newTurn(single, r.mixed), newTurn(replicated, r.mixed), newTurn(ours, r.mixed)}
@@ -55,7 +66,6 @@ func (r *runner) plan() (first, second, mixed []*turn) {
 		second = append(second, newTurn(r.proxySystem(single, 22200), r.grpc, r.grpcEndToEnd))
 	}
 	if r.baseline != "" {
-		other := r.raftmqSystem(baseline, r.baseline, 3)
 		first = append(first, newTurn(other, r.steady, r.remoting, r.pop))
 		second = append(second, newTurn(other, r.grpc, r.grpcEndToEnd))
 		mixed = append(mixed, newTurn(other, r.mixed))
@@ -155,8 +165,11 @@ func describeSetting(o *options) (s setting, err error) {
 
 // planFlags returns the flags that repeat this run's plan.
 func (o *options) planFlags() string {
-	return fmt.Sprintf("-rounds %d -each %v -warm-up %v -warm-up-max %v -mixed-rounds %d -mixed-each %v -mixed-rate %d",
-		o.rounds, o.each, o.warmUp, o.warmUpMax, o.mixedRounds, o.mixedEach, o.mixedRate)
+	flags := fmt.Sprintf("-rounds %d -each %v -warm-up %v -warm-up-max %v", o.rounds, o.each, o.warmUp, o.warmUpMax)
+	if o.isSustained {
+		return "-sustained " + flags
+	}
+	return fmt.Sprintf("%s -mixed-rounds %d -mixed-each %v -mixed-rate %d", flags, o.mixedRounds, o.mixedEach, o.mixedRate)
 }
 
 // version returns a program's release and commit.

@@ -24,6 +24,7 @@ const (
 // The sections say what a sample measured.
 const (
 	remotingSection    = "remoting"
+	sustainedSection   = "sustained"
 	grpcSection        = "grpc"
 	grpcE2ESection     = "grpc end to end"
 	delaySection       = "delay"

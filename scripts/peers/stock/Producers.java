@@ -14,6 +14,9 @@ import org.apache.rocketmq.client.apis.consumer.ConsumeResult;
 import org.apache.rocketmq.client.apis.consumer.FilterExpression;
 import org.apache.rocketmq.client.apis.consumer.PushConsumer;
 import org.apache.rocketmq.client.apis.producer.Producer;
+import org.apache.rocketmq.client.consumer.DefaultMQPushConsumer;
+import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyStatus;
+import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
 import org.apache.rocketmq.client.producer.DefaultMQProducer;
 import org.apache.rocketmq.client.producer.SendStatus;
 import org.apache.rocketmq.common.message.Message;
@@ -24,6 +27,7 @@ import org.apache.rocketmq.common.message.Message;
  *
  * <pre>
  * remoting NAMESRV TOPIC   starts a producer with its defaults
+ * sustained NAMESRV TOPIC  starts that producer, and a push consumer with its defaults in the consumer group TOPIC
  * grpc ENDPOINT TOPIC      starts a producer with its defaults, but without TLS
  * e2e ENDPOINT TOPIC       starts that producer, and a push consumer with its defaults in the consumer group TOPIC
  * send THREADS MILLIS      answers with the acknowledged sends, the failed sends and the seconds that they took
@@ -55,6 +59,7 @@ public class Producers {
     private static String execute(String[] words) throws Exception {
         switch (words[0]) {
             case "remoting" -> startRemoting(words[1], words[2]);
+            case "sustained" -> startSustained(words[1], words[2]);
             case "grpc" -> startGrpc(words[1], words[2]);
             case "e2e" -> startEndToEnd(words[1], words[2]);
             case "close" -> {
@@ -77,6 +82,20 @@ public class Producers {
         closer = producer::shutdown;
     }
 
+    private static void startSustained(String nameServer, String topic) throws Exception {
+        window = new Semaphore(UNCONSUMED_MAX);
+        DefaultMQPushConsumer consumer = new DefaultMQPushConsumer(topic);
+        consumer.setNamesrvAddr(nameServer);
+        consumer.subscribe(topic, "*");
+        consumer.registerMessageListener((MessageListenerConcurrently) (messages, context) -> {
+            window.release(messages.size());
+            return ConsumeConcurrentlyStatus.CONSUME_SUCCESS;
+        });
+        consumer.start();
+        startRemoting(nameServer, topic);
+        attach(consumer::shutdown);
+    }
+
     private static void startGrpc(String endpoint, String topic) throws Exception {
         ClientServiceProvider provider = ClientServiceProvider.loadService();
         Producer producer = provider.newProducerBuilder().setClientConfiguration(withoutTls(endpoint)).setTopics(topic).build();
@@ -93,6 +112,11 @@ public class Producers {
                 return ConsumeResult.SUCCESS;
             }).build();
         startGrpc(endpoint, topic);
+        attach(consumer);
+    }
+
+    /** Waits until a new consumer gets the producer's messages, and has it closed with the producer. */
+    private static void attach(AutoCloseable consumer) throws Exception {
         AutoCloseable producer = closer;
         closer = () -> {
             producer.close();
