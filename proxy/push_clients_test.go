@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
@@ -182,6 +183,31 @@ func (c *cluster) rotateLeader(times int) {
 	for range times {
 		group.TransferLeadership(group.Members[(c.leader()+1)%len(group.Members)])
 		pass(time.Second)
+	}
+}
+
+// The scripted broker does not tell the settings of the consumer group.
+func TestAnInstanceWithSingleQueuesCountsAsOrderedWhileItsGroupIsUnknown(t *testing.T) {
+	for queue, want := range map[int32]int32{2: 1, brokers.AnyQueue: 4} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newScript(t)
+			ctx := s.client(t.Context())
+			req := receiveRequest("attempt")
+			req.MessageQueue.Id = queue
+			done := make(chan error)
+			go func() { done <- s.proxy.ReceiveMessage(req, &answerStream{ctx: ctx}) }()
+
+			pop := <-s.pops
+			var h protocol.PopMessageHeader
+			s.decode(&h, pop)
+			pop.ReplyCode(protocol.PollingTimeout, "")
+			<-done
+
+			byQueue := consume.Of(ctx).ReceivesByQueue(ctx, "g")
+			if h.MaxMsgNums != want || byQueue != (queue != brokers.AnyQueue) {
+				t.Errorf("queue %d: a pop for %d messages; assignments by queue: %t", queue, h.MaxMsgNums, byQueue)
+			}
+		})
 	}
 }
 

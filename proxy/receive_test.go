@@ -30,6 +30,8 @@ import (
 // script is the other end of a proxy's connections: a NameServer that knows topic T, and broker b, whose answers a test
 // decides. What a real broker does with the same requests is tested in package broker and with the stock clients.
 type script struct {
+	hidesGroups bool // it does not tell the settings of consumer groups
+
 	t      *testing.T
 	proxy  *Proxy
 	server *remoting.Server
@@ -99,6 +101,12 @@ func (s *script) serve(r *remoting.Request) {
 		}.Encode()})
 	case protocol.CodeSendMessageV2:
 		r.Reply(&remoting.Command{Ext: (&protocol.SendMessageResponseHeader{MsgID: "id"}).AppendFields(nil)})
+	case protocol.CodeGetSubscriptionGroupConfig:
+		if s.hidesGroups {
+			r.ReplyCode(protocol.SystemError, "not ready")
+			return
+		}
+		r.ReplyCode(protocol.SubscriptionGroupNotExist, "")
 	case protocol.CodePopMessage:
 		s.pops <- r
 	case protocol.CodeChangeMessageInvisibleTime:

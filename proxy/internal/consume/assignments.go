@@ -156,6 +156,8 @@ func (s *consumer) ReceivesByQueue(ctx context.Context, name string) bool {
 	}
 
 	switch {
+	case isUnknown(&group):
+		byQueue, _ = s.assignments.areQueues()
 	case !group.ConsumeMessageOrderly, group.Attributes[topicattr.AttributeLiteParent] != "":
 		return false
 	case s.keepsOrderItself(&group):
@@ -163,7 +165,6 @@ func (s *consumer) ReceivesByQueue(ctx context.Context, name string) bool {
 	case pending != nil:
 		select {
 		case <-pending:
-		case <-time.After(askAgainMax - s.Age()):
 		case <-ctx.Done():
 		}
 		byQueue, _ = s.assignments.areQueues()

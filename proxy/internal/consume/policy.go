@@ -43,6 +43,9 @@ func (s *consumer) Complete(ctx context.Context, settings *pb.Settings) {
 	s.instance.join(joining, subscription.GetGroup().GetName())
 }
 
+// isUnknown reports whether the settings are defaults because no broker has answered yet, as just after a restart.
+func isUnknown(group *protocol.SubscriptionGroupConfig) bool { return group.GroupName == "" }
+
 // keepsOrderItself reports whether a push consumer of an ordered consumer group is told to retry a failed message by
 // itself. Otherwise it reports each failure, and the message waits in the broker, where it blocks only its message
 // group. Lite consumers can suspend a lite topic only in the first way, and C++ and C# have not been tested in the

@@ -130,7 +130,8 @@ func (r *receive) forPush(ctx context.Context, req *pb.ReceiveMessageRequest, le
 	if group.ConsumeMessageOrderly && (byQueue || s.keepsOrderItself(&group)) {
 		s.leases.renewals.retriesItself.Store(true)
 	}
-	if s.leases.renewals.retriesItself.Load() { // it works through an answer in turn, so a message that fails would block the rest
+	mayRetryItself := s.leases.renewals.retriesItself.Load() || (byQueue && isUnknown(&group))
+	if mayRetryItself { // it works through an answer in turn, so a message that fails would block the rest
 		r.push.wanted = 1
 	}
 

@@ -122,9 +122,6 @@ func (s *Session) heard() {
 	s.Liveness.told.Store(int32(present))
 }
 
-// Age returns the time since the first request of the client.
-func (s *Session) Age() time.Duration { return time.Since(s.came) }
-
 // Silence returns the time since the last request of the client.
 func (s *Session) Silence() time.Duration { return time.Since(s.came) - time.Duration(s.seen.Load()) }
 
