@@ -177,6 +177,26 @@ func TestARepeatedAttemptFreesAllMessageGroupsOfALostAnswer(t *testing.T) {
 	}
 }
 
+func TestAnUnansweredOrderedPopMakesTheClientRepeatItsAttempt(t *testing.T) {
+	bubble(t, 3, func(t *testing.T, c *cluster) {
+		c.createGroup(true, 16, "T")
+		java := asStockClient(t, "JAVA", "5.2.2")
+		c.receiveThrough(java, 0, pushReceive(1))
+		c.net.Cut(hostOf(0), hostOf(1))
+		c.net.Cut(hostOf(0), hostOf(2))
+		defer c.net.HealAll()
+		pass(5 * time.Second)
+
+		req := pushReceive(1)
+		req.LongPollingTimeout = durationpb.New(consume.PollMax)
+		stream, err := c.dial(0).ReceiveMessage(java, req)
+		c.sim.Must(err)
+		if first, err := stream.Recv(); first.GetStatus().GetCode() != pb.Code_PROXY_TIMEOUT {
+			t.Errorf("%v, %v", first, err)
+		}
+	})
+}
+
 // rotateLeader makes the next member the leader, so many times.
 func (c *cluster) rotateLeader(times int) {
 	group := c.sim.Groups[0]
@@ -186,11 +206,11 @@ func (c *cluster) rotateLeader(times int) {
 	}
 }
 
-// The scripted broker does not tell the settings of the consumer group.
 func TestAnInstanceWithSingleQueuesCountsAsOrderedWhileItsGroupIsUnknown(t *testing.T) {
 	for queue, want := range map[int32]int32{2: 1, brokers.AnyQueue: 4} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newScript(t)
+			s.hidesGroups = true
 			ctx := s.client(t.Context())
 			req := receiveRequest("attempt")
 			req.MessageQueue.Id = queue
@@ -204,6 +224,7 @@ func TestAnInstanceWithSingleQueuesCountsAsOrderedWhileItsGroupIsUnknown(t *test
 			<-done
 
 			byQueue := consume.Of(ctx).ReceivesByQueue(ctx, "g")
+			pass(brokers.SettingsTime) // the last question for the settings ends
 			if h.MaxMsgNums != want || byQueue != (queue != brokers.AnyQueue) {
 				t.Errorf("queue %d: a pop for %d messages; assignments by queue: %t", queue, h.MaxMsgNums, byQueue)
 			}

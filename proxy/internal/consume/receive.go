@@ -57,6 +57,8 @@ func (p *Service) ReceiveMessage(req *pb.ReceiveMessageRequest, stream pb.Messag
 		defer s.Registration.AddSubscription(stream.Context(), &pb.SubscriptionEntry{Topic: r.topic, Expression: req.FilterExpression})
 	}
 	switch {
+	case errors.Is(err, context.DeadlineExceeded) && r.needsRepetition():
+		return convert.Refuse(pb.Code_PROXY_TIMEOUT, "broker group %s has not answered in time", r.broker)
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, errNoMessage), err == nil && len(messages) == 0:
 		return errNoMessage
 	case err != nil && r.lite:
@@ -67,6 +69,12 @@ func (p *Service) ReceiveMessage(req *pb.ReceiveMessageRequest, stream pb.Messag
 		return err
 	}
 	return r.answer(stream, messages)
+}
+
+// needsRepetition reports whether an unanswered pop must fail the receive. The pop may have leased ordered messages,
+// which only the same attempt can free, and a client names a new attempt after an empty answer.
+func (r *receive) needsRepetition() bool {
+	return r.push != nil && r.push.isOrdered && !r.lite && !r.consumer.hidesLostAnswers()
 }
 
 // takeForSimple returns the messages for one answer to a consumer whose leases are not renewed.
