@@ -163,7 +163,7 @@ var features = []feature{
 		}
 	}),
 	newFeature(auth.Feature, func(m *member) auth.Deps {
-		return auth.Deps{Replicated: m.Replicated, Config: m.config, Auth: m.auth, Catalog: m.catalog}
+		return auth.Deps{Replicated: m.Replicated, Config: m.config, Auth: m.auth, Catalog: m.catalog, AdminLogin: m.adminLogin}
 	}),
 	newFeature(events.Feature, func(m *member) events.Deps {
 		return events.Deps{Replicated: m.Replicated, Node: m.node, Events: m.events}

@@ -12,6 +12,8 @@ type Deps struct {
 	Config  *settings.Config // the configuration at start-up; reloads do not change it
 	Auth    *Authorizer
 	Catalog *catalog.Catalog
+
+	AdminLogin func() bool // reports whether admin.require_login is set
 }
 
 // Feature lists the handlers of this package.

@@ -21,7 +21,7 @@
 //  1. A decision uses the users and rules that this member has applied at that moment, not those from when the client
 //     connected.
 //  2. Authorize removes the credentials from the fields of a request, so that no handler can pass them on.
-//  3. Only a super user can enable the checks, and the last super user cannot be removed while they are enabled.
+//  3. Only a super user can enable the checks, and the last super user cannot be removed while admins must log in.
 //  4. A change of users or rules is applied only to the version from which it was derived. Otherwise the request is
 //     served again.
 //

@@ -81,10 +81,12 @@ func TestCopyAndImportReplaceNothingUnsaidAndLockNobodyOut(t *testing.T) {
 		{copyUsers + " shop", 0, "exists +0 +it keeps its rules"},
 		{"acl delete shop --all" + asAdmin, 0, ""},
 		{copyUsers + " shop -o json", 0, `"rules_added": 1`},
-		{"acl import DIR/password.yml" + asAdmin, 1, "user taken exists.*admin is not imported"},
-		{"acl import DIR/demotion.yml" + asAdmin, 1, "admin is not imported"},
+		{"acl import DIR/demotion.yml" + asAdmin, 1, "the only super user.*all other accounts were imported"},
 		{"acl import DIR/same.yml" + asAdmin, 0, "1 users imported"},
-		{"user list" + asAdmin, 0, "admin +Super.*taken +Super"},
+		{"acl import DIR/password.yml" + asAdmin, 0, "2 users imported.*user taken exists.*log in with its secretKey"},
+		{"user list" + asAdmin, 1, ""},
+		{"acl import DIR/demotion.yml --access-key admin --secret-key-file DIR/old", 0, "it is a normal user"},
+		{"user list --access-key taken --secret-key-file DIR/old", 0, "admin +Normal.*taken +Super"},
 	} {
 		r := harness.Run(t, append(strings.Fields(strings.ReplaceAll(step.line, "DIR", dir)), "--dir", c.Dir)...)
 		said := r.Stdout + r.Stderr

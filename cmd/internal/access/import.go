@@ -2,16 +2,15 @@ package access
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/loss"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -25,17 +24,19 @@ func newImport(env command.Environment) *cobra.Command {
 		Long: `Create a user for each account of RocketMQ 4, with the password and the permissions that RocketMQ 4.9.8 reads from the files. The command lists every
 difference, such as addresses that needed no password and requests that RocketMQ did not check.
 Run it again after changing a file: it replaces the rules for topics and consumer groups of the file's accounts, and leaves other users unchanged.
-It names the users that it replaces. It skips an account that would change your own password or make you a normal user, and then exits with 1.`,
+It names the users that it replaces. Your own account is imported last, because it may change your password or rights.`,
 		Example: "  raftmq acl import conf/plain_acl.yml --dry-run\n  raftmq acl import conf/plain_acl.yml conf/acl/*.yml",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			accounts, err := f.read(cmd, args)
 			result := importResult{Users: []string{}, DryRun: dry}
 			if err == nil && !dry {
-				err = f.with(cmd, func(ctx context.Context, l *leaders) (err error) {
-					if accounts, err = f.compare(ctx, cmd, l, accounts, &result); err != nil {
+				err = f.with(cmd, func(ctx context.Context, l *leaders) error {
+					caller, err := f.Login()
+					if err != nil {
 						return err
 					}
-					return l.importAccounts(ctx, cmd, accounts)
+					result.Replaced = l.warnOfReplaced(ctx, cmd, accounts)
+					return l.importAccounts(ctx, cmd, accounts, caller)
 				})
 			}
 			if err != nil {
@@ -44,11 +45,7 @@ It names the users that it replaces. It skips an account that would change your 
 			for i := range accounts {
 				result.Users = append(result.Users, accounts[i].AccessKey)
 			}
-			if result.Skipped != "" {
-				err = fmt.Errorf("account %s is not imported, because it would change the password or type of your own user; "+
-					"use raftmq user update, or import it as another super user", command.Plain(result.Skipped))
-			}
-			return errors.Join(command.PrintJSON(cmd, result), err)
+			return command.PrintJSON(cmd, result)
 		},
 	}
 
@@ -102,74 +99,72 @@ Differences from RocketMQ 4.9.8 for all normal users:
   So that replies work, users may publish to the cluster's reply topic. That includes ordinary sends, which RocketMQ checked.
 `
 
-// compare names the existing users that the accounts replace. It returns the accounts without one that would lock the
-// caller out.
-func (f *flags) compare(ctx context.Context, cmd *cobra.Command, l *leaders, accounts []protocol.PlainAccountHeader,
-	result *importResult) (safe []protocol.PlainAccountHeader, _ error) {
-	caller, err := f.Login()
-	if err != nil {
-		return nil, err
-	}
-	types, err := l.userTypes(ctx)
+// warnOfReplaced names the existing users that the accounts replace, and returns them.
+func (l *leaders) warnOfReplaced(ctx context.Context, cmd *cobra.Command, accounts []protocol.PlainAccountHeader) (replaced []string) {
+	ctx, cancel := loss.WithWarningTimeout(ctx)
+	defer cancel()
+
+	exists := map[string]bool{}
+	err := l.Each(ctx, func(ctx context.Context, leader admin.Leader) error {
+		var users protocol.UserList
+		err := leader.Query(ctx, protocol.CodeAuthListUser, &protocol.UserListHeader{}, &users)
+		for _, u := range users {
+			exists[u.Username] = true
+		}
+		return err
+	}).Err()
 	if err != nil { // an import needs neither the right to list users nor every broker group
 		fmt.Fprintln(cmd.ErrOrStderr(), "warning: the existing users could not be listed; any with the name of an account is replaced")
 	}
 
 	for _, a := range accounts {
-		was, exists := types[a.AccessKey]
-		isCaller := a.AccessKey == caller.AccessKey && (exists || err != nil)
-		isDemoted := was == admin.UserTypes[true] && !a.Admin
-		if isCaller && (isDemoted || a.SecretKey != caller.SecretKey) {
-			result.Skipped = a.AccessKey
-			continue
-		}
-		if exists {
-			result.Replaced = append(result.Replaced, a.AccessKey)
+		if exists[a.AccessKey] {
+			replaced = append(replaced, a.AccessKey)
 			fmt.Fprintf(cmd.ErrOrStderr(), "warning: user %s exists; the import replaces its password, type and rules\n", command.Plain(a.AccessKey))
 		}
-		safe = append(safe, a)
 	}
-	return safe, nil
+	return replaced
 }
 
-// userTypes returns the types of the users, by name. It leaves half of the time for what follows.
-func (l *leaders) userTypes(ctx context.Context) (map[string]string, error) {
-	deadline, _ := ctx.Deadline()
-	ctx, cancel := command.WithTimeout(ctx, time.Until(deadline)/2)
-	defer cancel()
-
-	types := map[string]string{}
-	err := l.Each(ctx, func(ctx context.Context, leader admin.Leader) error {
-		var users protocol.UserList
-		err := leader.Query(ctx, protocol.CodeAuthListUser, &protocol.UserListHeader{}, &users)
-		for _, u := range users {
-			types[u.Username] = u.UserType
-		}
+// importAccounts creates or updates the accounts. That of the caller may invalidate the caller's login, so it waits
+// until every broker group has all others. The brokers refuse it if that would leave nobody to administer them.
+func (l *leaders) importAccounts(ctx context.Context, cmd *cobra.Command, accounts []protocol.PlainAccountHeader, caller command.Login) error {
+	isOwn := func(a protocol.PlainAccountHeader) bool { return a.AccessKey == caller.AccessKey }
+	if err := l.change(ctx, putAccounts(slices.DeleteFunc(slices.Clone(accounts), isOwn)...)); err != nil {
 		return err
-	}).Err()
-	return types, err
+	}
+
+	if i := slices.IndexFunc(accounts, isOwn); i >= 0 {
+		own := accounts[i]
+		if own.SecretKey != caller.SecretKey {
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s is your own user; once it is imported, log in with its secretKey\n", command.Plain(own.AccessKey))
+		}
+		if !own.Admin {
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s is your own user; once it is imported, it is a normal user\n", command.Plain(own.AccessKey))
+		}
+		if err := l.change(ctx, putAccounts(own)); err != nil {
+			return fmt.Errorf("%w\nall other accounts were imported", err)
+		}
+	}
+
+	fmt.Fprintf(cmd.OutOrStdout(), "\n%d users imported. To see which of their requests would be refused, run: raftmq acl check\n", len(accounts))
+	return nil
 }
 
-// importAccounts creates or updates the accounts.
-func (l *leaders) importAccounts(ctx context.Context, cmd *cobra.Command, accounts []protocol.PlainAccountHeader) error {
-	err := l.change(ctx, func(ctx context.Context, leader admin.Leader) error {
+func putAccounts(accounts ...protocol.PlainAccountHeader) admin.Operation {
+	return func(ctx context.Context, leader admin.Leader) error {
 		for i := range accounts {
 			if _, err := leader.Invoke(ctx, protocol.CodeUpdateAndCreateACLConfig, &accounts[i], nil); err != nil {
 				return fmt.Errorf("user %s: %w", accounts[i].AccessKey, err)
 			}
 		}
 		return nil
-	})
-	if err == nil {
-		fmt.Fprintf(cmd.OutOrStdout(), "\n%d users imported. To see which of their requests would be refused, run: raftmq acl check\n", len(accounts))
 	}
-	return err
 }
 
 // importResult is the JSON output of raftmq acl import.
 type importResult struct {
 	Users    []string `json:"users"`
 	Replaced []string `json:"replaced,omitempty"` // those of Users that existed
-	Skipped  string   `json:"skipped,omitempty"`  // the caller's account
 	DryRun   bool     `json:"dry_run,omitempty"`
 }

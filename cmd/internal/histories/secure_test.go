@@ -122,6 +122,8 @@ func TestRequireLoginReplacesTheAddressCheck(t *testing.T) {
 		h.must("cluster status")
 		h.must("user create shop --password-file %s", h.passwordFile())
 		h.must("acl off")
+		h.refuses("the only super user", "user update admin --super=false")
+		h.refuses("the only super user", "user delete admin")
 		h.must("topic create orders")
 		for i, n := range h.nodes {
 			for _, user := range []string{"", "shop", "admin"} {

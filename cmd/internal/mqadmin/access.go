@@ -3,11 +3,13 @@ package mqadmin
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/raftmq/raftmq/client"
 	terminal "github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/admin"
+	"github.com/raftmq/raftmq/internal/loss"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -156,6 +158,8 @@ func copyACL(ctx context.Context, c *call) error {
 	if err := admin.LeaderAt(c.client, from).Query(ctx, protocol.CodeAuthListACL, &protocol.ACLListHeader{}, &list); err != nil {
 		return err
 	}
+	present := rulesAt(ctx, c, to)
+
 	wanted := "," + strings.ReplaceAll(c.text('s', ""), " ", "") + ","
 	for _, info := range list {
 		if c.has('s') && !strings.Contains(wanted, ","+info.Subject+",") {
@@ -165,6 +169,53 @@ func copyACL(ctx context.Context, c *call) error {
 			return err
 		}
 		c.printf("copy acl of %s from %s to %s success.\n", info.Subject, from, to)
+		if replaced := replacedRules(info, present); len(replaced) > 0 {
+			c.warn(to, terminal.Plain(fmt.Sprintf("the copy has replaced these rules of %s: %s", info.Subject, strings.Join(replaced, "; "))))
+		}
 	}
 	return nil
+}
+
+// ruleKey identifies a rule. A new rule replaces the one with the same key.
+type ruleKey struct{ subject, policyType, resource string }
+
+// rulesAt describes the rules of a broker. A copy needs no right to list them, so a failure is only a warning.
+func rulesAt(ctx context.Context, c *call, addr string) map[ruleKey]string {
+	ctx, cancel := loss.WithWarningTimeout(ctx)
+	defer cancel()
+
+	var list protocol.ACLList
+	if err := admin.LeaderAt(c.client, addr).Query(ctx, protocol.CodeAuthListACL, &protocol.ACLListHeader{}, &list); err != nil {
+		c.warn(addr, "the existing rules could not be listed; any for the same user and resource is replaced")
+	}
+
+	rules := map[ruleKey]string{}
+	for _, info := range list {
+		for _, p := range info.Policies {
+			for _, e := range p.Entries {
+				rules[ruleKey{info.Subject, p.PolicyType, e.Resource}] = describeRule(e)
+			}
+		}
+	}
+	return rules
+}
+
+// replacedRules returns the present rules that info changes.
+func replacedRules(info protocol.ACLInfo, present map[ruleKey]string) (replaced []string) {
+	for _, p := range info.Policies {
+		for _, e := range p.Entries {
+			if was, ok := present[ruleKey{info.Subject, p.PolicyType, e.Resource}]; ok && was != describeRule(e) {
+				replaced = append(replaced, was)
+			}
+		}
+	}
+	return replaced
+}
+
+func describeRule(e protocol.PolicyEntryInfo) string {
+	text := e.Decision + " " + strings.Join(slices.Sorted(slices.Values(e.Actions)), ",") + " " + e.Resource
+	if len(e.SourceIPs) > 0 {
+		text += " from " + strings.Join(e.SourceIPs, ",")
+	}
+	return text
 }
