@@ -10,6 +10,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -36,12 +37,14 @@ func (m *Mirror) CheckNew(ctx context.Context) (*Check, error) {
 		return nil, err
 	}
 	l := &leftovers{
-		back:      back,
-		old:       old,
-		originals: map[client.Queue]offset.Range{},
-		readers:   map[string]map[string]bool{},
-		unread:    map[subscription]int64{},
-		unseen:    map[string]string{},
+		back:       back,
+		old:        old,
+		originals:  map[client.Queue]offset.Range{},
+		readers:    map[string]map[string]bool{},
+		broadcasts: map[subscription]bool{},
+		unread:     map[subscription]int64{},
+		unseen:     map[string]string{},
+		progress:   map[string]map[subscription]map[int32]int64{},
 	}
 	waiting := back.census.count(ctx, new) // after the offsets and before the queues, in the order in which a message moves
 	if err := l.count(ctx, new); err != nil {
@@ -52,7 +55,20 @@ func (m *Mirror) CheckNew(ctx context.Context) (*Check, error) {
 	r.addWaiting(waiting, m.opts.IgnoreGivenUp)
 	l.addTo(c, m.opts.IgnoreDeadLetters)
 	c.addPending(r, m.opts.IgnoreGivenUp)
+	for _, topic := range names(new, compactedTopics) {
+		c.Unseen = append(c.Unseen, "whether the old cluster has the current values of compacted topic "+topic)
+	}
 	return c, nil
+}
+
+func compactedTopics(b *broker) map[string]bool {
+	compacted := map[string]bool{}
+	for name, t := range b.topics {
+		if topicattr.KindOf(name, false, t.Attributes).Is(topicattr.Compacted) {
+			compacted[name] = true
+		}
+	}
+	return compacted
 }
 
 // nobody stands for the reader of a topic that has no consumer group.
@@ -60,12 +76,15 @@ const nobody = ""
 
 // leftovers counts the unread messages that only the new cluster has.
 type leftovers struct {
-	back      *Mirror // from the new cluster to the old one; it never runs
-	old       []broker
-	originals map[client.Queue]offset.Range // what the old queues hold, as far as they were asked
-	readers   map[string]map[string]bool    // the consumer groups of each topic, in either cluster
-	unread    map[subscription]int64
-	unseen    map[string]string // by topic: its readers that have no offsets in its queues
+	back       *Mirror // from the new cluster to the old one; it never runs
+	old        []broker
+	originals  map[client.Queue]offset.Range // what the old queues hold, as far as they were asked
+	readers    map[string]map[string]bool    // the consumer groups of each topic, in either cluster
+	broadcasts map[subscription]bool
+	unread     map[subscription]int64
+	unseen     map[string]string // by topic: its readers that have no offsets in its queues
+
+	progress map[string]map[subscription]map[int32]int64 // by broker group: the result of readProgress
 }
 
 func (l *leftovers) count(ctx context.Context, new []broker) error {
@@ -118,6 +137,7 @@ func (l *leftovers) findReaders(ctx context.Context, new []broker) error {
 		for _, s := range subscriptions.All {
 			if s.Model == "BROADCASTING" {
 				delete(l.readers[s.Topic], group)
+				l.broadcasts[subscription{s.Topic, group}] = true
 				l.unseen[s.Topic] = "broadcasting consumers"
 			} else {
 				l.addReader(subscription{s.Topic, group})
@@ -135,14 +155,20 @@ func (l *leftovers) addReader(s subscription) {
 }
 
 func (l *leftovers) countTopic(ctx context.Context, b *source, topic string) error {
-	if has, err := l.back.askForLightQueues(ctx, b.addr, topic); err != nil {
-		return err
-	} else if has {
-		l.unseen[topic] = "consumers of light queues or lite topics"
+	groups := map[string]map[int32]int64{} // the offsets of the topic's readers
+	for group := range l.readers[topic] {
+		groups[group] = b.broker.offsets[subscription{topic, group}]
 	}
-	groups := slices.Collect(maps.Keys(l.readers[topic]))
+	hasLight, err := l.back.askForLightQueues(ctx, b.addr, topic)
+	if hasLight {
+		l.unseen[topic] = "consumers of light queues without a consumer group or an offset"
+		err = l.addLightReaders(ctx, *b.broker, topic, groups)
+	}
+	if err != nil {
+		return err
+	}
 	if len(groups) == 0 && l.unseen[topic] == "" {
-		groups = []string{nobody}
+		groups[nobody] = nil
 	}
 
 	queues, err := b.queues(ctx, topic)
@@ -151,11 +177,32 @@ func (l *leftovers) countTopic(ctx context.Context, b *source, topic string) err
 	}
 	for id, held := range queues {
 		next := map[string]offset.Queue{}
-		for _, group := range groups {
-			next[group] = max(held.Min, offset.Queue(b.broker.offsets[subscription{topic, group}][id]))
+		for group, offsets := range groups {
+			next[group] = max(held.Min, offset.Queue(offsets[id]))
 		}
 		if err := l.countQueue(ctx, b.queue(topic, id), next, held.Max); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// addLightReaders adds the consumer groups that read a topic through its light queues or lite topics. They have no
+// offsets in its queues, but their progress shows the first message of each queue that they have not consumed.
+func (l *leftovers) addLightReaders(ctx context.Context, b broker, topic string, groups map[string]map[int32]int64) error {
+	stored := b.offsets
+	if l.progress[b.name] == nil {
+		b.offsets = map[subscription]map[int32]int64{}
+		if err := b.readProgress(ctx, l.back.from); err != nil {
+			return err
+		}
+		l.progress[b.name] = b.offsets
+	}
+
+	for group := range b.groups {
+		s := subscription{topic, group}
+		if offsets, reads := l.progress[b.name][s]; reads && stored[s] == nil && !l.broadcasts[s] {
+			groups[group] = offsets
 		}
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
@@ -29,9 +30,10 @@ const none offset.Queue = -1
 type copier struct {
 	m        *Mirror
 	from, to client.Queue
-	pop      subscription // whose pop retries the old queue holds; empty for an ordinary queue
-	whole    bool         // the topic is compacted or has lite topics, so the offsets in its queues do not say what is still needed
-	started  bool         // the mirror's
+	pop      subscription   // whose pop retries the old queue holds; empty for an ordinary queue
+	kind     topicattr.Kind // that of the old topic
+	anew     bool           // the mirror has created the new topic, so any progress is that of a deleted one
+	started  bool           // the mirror's
 
 	noted   offset.Queue // the place that was noted last in the old queue
 	notedAt time.Time
@@ -64,7 +66,7 @@ func newCopier(m *Mirror, p *plan, from client.Queue) *copier {
 		from:        from,
 		to:          p.queues[from],
 		pop:         p.pops[from],
-		whole:       p.whole[from.Topic],
+		kind:        p.kinds[from.Topic],
 		copierState: copierState{rewindTo: none},
 	}
 }

@@ -72,6 +72,7 @@ func (m *Mirror) Compare(ctx context.Context) (*Report, error) {
 			}
 		}
 		c.stoppedBroadcasters(old, applications)
+		c.leftOut(ctx, old, p)
 		refused, err := m.carryRetentions(ctx, old, new, p)
 		c.knows("retentions", err)
 		c.found = append(c.found, refused...)

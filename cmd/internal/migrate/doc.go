@@ -20,9 +20,11 @@
 // carried over behind the copiers (groups.go), and back after an offset reset (reset.go). A [Report] counts what can
 // still become a message in the old cluster (waiting*.go), and then what is left to copy (measure.go).
 //
-// [Mirror.Compare] says beforehand what would differ (differences.go, clients.go, retention.go), and [Mirror.Finish]
-// ends a migration (finish.go). [Mirror.CheckOld] and [Mirror.CheckNew] say whether a cluster can be stopped
-// (check*.go).
+// What is deleted in the new cluster meanwhile is restored, except for purged dead letters (deleted.go).
+//
+// [Mirror.Compare] says beforehand what would differ (differences.go, clients.go, retention.go, left_out.go), and
+// [Mirror.Finish] ends a migration (finish.go). [Mirror.CheckOld] and [Mirror.CheckNew] say whether a cluster can be
+// stopped (check*.go).
 //
 // # Invariants
 //

@@ -19,14 +19,14 @@ type plan struct {
 	topics map[string][]protocol.TopicConfig             // to be made or changed, by broker
 	groups map[string][]protocol.SubscriptionGroupConfig // to be made, by broker
 
-	whole map[string]bool // the topics that are compacted or have lite topics in the old cluster
+	kinds map[string]topicattr.Kind // what the topics are in the old cluster
 }
 
 // planFor puts each queue where the same broker has it in the new cluster. If one of the old brokers has no namesake
 // there, the queues are dealt out: those of one old broker stay together, in their order.
 func planFor(old, new []broker, topics map[string]bool) *plan {
 	p := &plan{map[client.Queue]client.Queue{}, map[client.Queue]subscription{}, map[string][]protocol.TopicConfig{},
-		map[string][]protocol.SubscriptionGroupConfig{}, map[string]bool{}}
+		map[string][]protocol.SubscriptionGroupConfig{}, map[string]topicattr.Kind{}}
 	same := !slices.ContainsFunc(old, func(b broker) bool { return !slices.ContainsFunc(new, func(n broker) bool { return n.name == b.name }) })
 	target := func(i int) *broker {
 		if same {
@@ -45,7 +45,7 @@ func planFor(old, new []broker, topics map[string]bool) *plan {
 			if _, pop := b.popRetryOf(topic); !ok || pop {
 				continue
 			}
-			p.whole[topic] = p.whole[topic] || topicattr.KindOf(topic, false, t.Attributes).Is(topicattr.Lite|topicattr.Compacted)
+			p.kinds[topic] |= topicattr.KindOf(topic, false, t.Attributes)
 			to := target(i).name
 			before := is[to]
 			base := max(before.ReadQueueNums, before.WriteQueueNums)

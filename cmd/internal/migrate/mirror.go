@@ -289,7 +289,8 @@ func (m *Mirror) start(ctx context.Context, before []broker) ([]broker, error) {
 	if err != nil {
 		return before, err
 	}
-	m.recheck(new)
+	target := inventoryOf(new, p)
+	m.recheck(target)
 	if err := p.make(ctx, m.to, new); err != nil {
 		return before, fmt.Errorf("the new cluster: %w", err)
 	}
@@ -299,44 +300,13 @@ func (m *Mirror) start(ctx context.Context, before []broker) ([]broker, error) {
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for from := range p.queues {
+	for from, to := range p.queues {
 		if m.copiers[from] == nil {
 			m.copiers[from] = newCopier(m, p, from)
+			m.copiers[from].anew = !target.hasTopic(to) && !target.isPurged(to)
 		}
 	}
 	return old, nil
-}
-
-// recheck repeats the work that a change in the new cluster has outdated. The queues of a deleted topic are copied
-// again. An offset is carried over again if it was deleted with its topic or consumer group, or if it waits at a direct
-// message, which the group may have read by now.
-func (m *Mirror) recheck(new []broker) {
-	byName := map[string]broker{}
-	for _, b := range new {
-		byName[b.name] = b
-	}
-	hasTopic := func(q client.Queue) bool {
-		_, ok := byName[q.Broker].topics[q.Topic]
-		return ok
-	}
-
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, l := range m.copiers {
-		if is := l.state(); is.begun && !hasTopic(l.to) {
-			l.rewind(max(is.floor, is.first))
-		}
-	}
-
-	for r, was := range m.carried {
-		to := m.copiers[r.queue].to
-		if _, hasGroup := byName[to.Broker].groups[r.group]; !hasGroup || !hasTopic(to) {
-			delete(m.carried, r)
-		} else if was.next == unreadDirect {
-			was.next = noObstacle
-			m.carried[r] = was
-		}
-	}
 }
 
 // makeOwnGroup creates Group on the brokers of both clusters that lack it.

@@ -4,8 +4,11 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
+	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // place is the progress of a queue's copy. It is not stored as a whole: locate derives it from the two clusters.
@@ -77,7 +80,7 @@ func (l *copier) locate(ctx context.Context, groups map[string]offset.Queue, not
 		return p, false, err
 	}
 	end, err := l.m.to.MaxOffset(ctx, l.to)
-	if err != nil || !found || noted == none {
+	if err != nil || !found || noted == none || l.anew {
 		p.copies = end
 		return p, false, err
 	}
@@ -95,7 +98,8 @@ func (l *copier) beginning(ctx context.Context, groups map[string]offset.Queue) 
 		return p, err
 	}
 	p.next = p.first
-	if !l.m.opts.All && !l.whole && len(groups) > 0 {
+	isWhole := l.kind.Is(topicattr.Lite | topicattr.Compacted) // the offsets in its queues do not say what is still needed
+	if !l.m.opts.All && !isWhole && len(groups) > 0 {
 		slowest := p.end
 		for _, read := range groups {
 			slowest = min(slowest, read)
@@ -125,7 +129,27 @@ func (l *copier) oldBounds(ctx context.Context) (first, end offset.Queue, err er
 	if first, err = l.m.from.MinOffset(ctx, l.from); err == nil {
 		end, err = l.m.from.MaxOffset(ctx, l.from)
 	}
+	if err == nil && first > 0 && l.kind.Is(topicattr.Compacted) {
+		first, err = l.firstSurvivor(ctx, first)
+	}
 	return first, end, err
+}
+
+// firstSurvivor returns where a compacted queue begins. RocketMQ reports the minimum offset of its common log, but
+// serves pulls from a separate one, which retention spares. Source: CompactionLog.
+func (l *copier) firstSurvivor(ctx context.Context, reported offset.Queue) (offset.Queue, error) {
+	r := client.NewPullRequest(l.from, 0)
+	r.LeaderOnly, r.AsStored = true, true
+	r.Max = 1
+
+	got, err := l.m.census.reader.Pull(ctx, r)
+	if client.IsCode(err, protocol.NoPermission) { // a copy needs no other consumer group than its own
+		got, err = l.m.originals.Pull(ctx, r)
+	}
+	if err != nil || len(got.Messages) == 0 {
+		return reported, err
+	}
+	return min(reported, got.Messages[0].QueueOffset), nil
 }
 
 // findLastCopy reads the new queue from the noted place to end, because the last copy may be later than the note. The

@@ -30,6 +30,9 @@ type rocketMQ struct {
 	released        map[int32]int64
 	runtime         map[string]string
 	config          string
+	attributes      map[string]string // those of every topic
+	minOffset       int64             // what it reports for every queue
+	bodies          map[int32]string  // fixed answers by request code
 	timers          map[string]protocol.TimerMetric
 	reached, queued int64           // the timer checkpoint
 	refuses         map[int32]int32 // response codes by request code
@@ -107,7 +110,7 @@ func (b *rocketMQ) answer(r *remoting.Request) *remoting.Command {
 	stored := b.queues[client.Queue{Topic: topic, ID: id}]
 	switch r.Code {
 	case protocol.CodeGetMinOffset:
-		return offsetIs(0)
+		return offsetIs(b.minOffset)
 	case protocol.CodeGetMaxOffset:
 		return offsetIs(int64(len(stored)))
 	case protocol.CodeQueryConsumerOffset:
@@ -144,6 +147,9 @@ func pulled(stored []*message.Message, from int64) *remoting.Command {
 }
 
 func (b *rocketMQ) body(code int32, topic string) []byte {
+	if fixed, ok := b.bodies[code]; ok {
+		return []byte(fixed)
+	}
 	self := protocol.BrokerData{BrokerAddrs: map[int64]string{b.id: b.addr}, BrokerName: b.name, Cluster: "C"}
 	switch code {
 	case protocol.CodeGetBrokerClusterInfo:
@@ -154,7 +160,8 @@ func (b *rocketMQ) body(code int32, topic string) []byte {
 	case protocol.CodeGetAllTopicConfig:
 		all := map[string]protocol.TopicConfig{}
 		for q := range b.queues {
-			all[q.Topic] = protocol.TopicConfig{TopicName: q.Topic, Perm: 6, ReadQueueNums: 1, WriteQueueNums: 1, TopicFilterType: "SINGLE_TAG"}
+			all[q.Topic] = protocol.TopicConfig{TopicName: q.Topic, Perm: 6, ReadQueueNums: 1, WriteQueueNums: 1, TopicFilterType: "SINGLE_TAG",
+				Attributes: b.attributes}
 		}
 		return protocol.TopicConfigSerializeWrapper{TopicConfigTable: all}.Encode()
 	case protocol.CodeGetAllSubscriptionGroupConfig:
@@ -177,6 +184,8 @@ func (b *rocketMQ) body(code int32, topic string) []byte {
 		return protocol.DelayOffsetTable{OffsetTable: b.released}.Encode()
 	case protocol.CodeGetBrokerRuntimeInfo:
 		return protocol.KVTable{Table: b.runtime}.Encode()
+	case protocol.CodeGetAllMessageRequestMode:
+		return []byte("{}")
 	case protocol.CodeGetBrokerConfig:
 		return []byte(b.config)
 	case protocol.CodeGetTimerMetrics:
