@@ -8,7 +8,9 @@ import java.util.function.Consumer;
 import org.apache.rocketmq.acl.common.AclClientRPCHook;
 import org.apache.rocketmq.acl.common.SessionCredentials;
 import org.apache.rocketmq.client.consumer.DefaultLitePullConsumer;
+import org.apache.rocketmq.client.consumer.DefaultMQPullConsumer;
 import org.apache.rocketmq.client.consumer.DefaultMQPushConsumer;
+import org.apache.rocketmq.client.consumer.PullResult;
 import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyStatus;
 import org.apache.rocketmq.client.consumer.listener.ConsumeOrderlyStatus;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
@@ -17,21 +19,24 @@ import org.apache.rocketmq.client.producer.LocalTransactionState;
 import org.apache.rocketmq.client.producer.TransactionListener;
 import org.apache.rocketmq.client.producer.TransactionMQProducer;
 import org.apache.rocketmq.client.producer.selector.SelectMessageQueueByHash;
+import org.apache.rocketmq.common.consumer.ConsumeFromWhere;
 import org.apache.rocketmq.common.message.Message;
 import org.apache.rocketmq.common.message.MessageExt;
+import org.apache.rocketmq.common.message.MessageQueue;
 import org.apache.rocketmq.remoting.protocol.heartbeat.MessageModel;
 
 /**
- * Stock remoting clients of the topic "orders" for migration-guide.sh, until the process is told to end. What was acknowledged or consumed goes into files, a
- * line each. The address of the NameServer is in NAMESRV_ADDR, and the login in ROCKETMQ_ACCESS_KEY and ROCKETMQ_SECRET_KEY.
+ * Stock remoting clients for migration-guide.sh, until the process is told to end. Bodies go into the files sent-TOPIC-PHASE and consumed-GROUP-PHASE, a line
+ * each. The address of the NameServer is in NAMESRV_ADDR, and the login in ROCKETMQ_ACCESS_KEY and ROCKETMQ_SECRET_KEY.
  *
- *   Clients produce DIRECTORY PHASE   about 15 messages a second, with bodies PHASE-KIND-NUMBER, for as long as DIRECTORY/phase names the phase
- *   Clients consume DIRECTORY PHASE   a concurrent, an orderly, a pop, a broadcasting and a lite pull consumer
+ *   Clients produce DIRECTORY PHASE   about 10 messages a second, with bodies PHASE-KIND-NUMBER, for as long as DIRECTORY/phase names the phase
+ *   Clients consume DIRECTORY PHASE   a concurrent, an orderly, a pop, a broadcasting and a lite pull consumer, and a pull consumer of a light queue
  */
 public final class Clients {
     private static final String TOPIC = "orders";
-    /** Each is sent once among 30 messages; the others are plain. */
-    private static final List<String> KINDS = List.of("ordered", "batch", "delayed", "scheduled", "committed", "checked", "rolledback", "retried", "poison");
+    private static final String LIGHT_QUEUE = "%LMQ%alice";
+    private static final List<String> KINDS = List.of(
+        "plain", "ordered", "batch", "delayed", "scheduled", "committed", "checked", "rolledback", "retried", "poison", "price", "light", "bulk");
 
     private static volatile boolean stopped;
     private static Path directory;
@@ -91,12 +96,12 @@ public final class Clients {
         for (int n = 0; !stopped; n++) {
             if (Files.readString(directory.resolve("phase")).trim().equals(phase)) {
                 try {
-                    send(producer, n % 30 < KINDS.size() ? KINDS.get(n % 30) : "plain", n);
+                    send(producer, KINDS.get(n % KINDS.size()), n);
                 } catch (Exception e) {
                     System.err.println("not sent: " + n + ": " + e);
                 }
             }
-            Thread.sleep(60);
+            Thread.sleep(100);
         }
         producer.shutdown();
     }
@@ -111,10 +116,22 @@ public final class Clients {
             case "ordered":
                 producer.send(m, new SelectMessageQueueByHash(), "customer");
                 break;
+            case "price":
+                String key = kind + n % 6;
+                m = new Message("prices", kind, key, (phase + "-" + key + "-" + n).getBytes());
+                producer.send(m, new SelectMessageQueueByHash(), key);
+                break;
+            case "light":
+                m.setTopic("events");
+                m.putUserProperty("INNER_MULTI_DISPATCH", LIGHT_QUEUE);
+                producer.send(m);
+                break;
             case "batch":
-                Message second = new Message(TOPIC, (phase + "-second-" + n).getBytes());
+            case "bulk":
+                m.setTopic(kind.equals("bulk") ? "bulk" : TOPIC);
+                Message second = new Message(m.getTopic(), (phase + "-second-" + n).getBytes());
                 producer.send(List.of(m, second));
-                record("sent", second);
+                record("sent-" + m.getTopic(), second);
                 break;
             case "delayed":
                 m.setDelayTimeLevel(3);
@@ -133,7 +150,7 @@ public final class Clients {
                 producer.send(m);
         }
         if (!kind.equals("rolledback")) {
-            record("sent", m);
+            record("sent-" + m.getTopic(), m);
         }
     }
 
@@ -154,13 +171,49 @@ public final class Clients {
             })));
         DefaultLitePullConsumer reports = new DefaultLitePullConsumer("reports", login());
         reports.subscribe(TOPIC, "*");
+        reports.subscribe("prices", "*");
+        reports.subscribe("bulk", "*");
+        reports.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);
         reports.start();
+        Thread inbox = new Thread(Clients::readLightQueue);
+        inbox.start();
 
         while (!stopped) {
             reports.poll(200).forEach(m -> record("consumed-reports", m));
         }
         reports.shutdown();
         consumers.forEach(DefaultMQPushConsumer::shutdown);
+        inbox.join();
+    }
+
+    private static void readLightQueue() {
+        while (!stopped) {
+            DefaultMQPullConsumer inbox = new DefaultMQPullConsumer("inbox", login());
+            try {
+                inbox.start();
+                while (!stopped) {
+                    pullLightQueue(inbox);
+                    Thread.sleep(1000);
+                }
+            } catch (Exception e) {
+                System.err.println("inbox: " + e);
+            }
+            inbox.shutdown();
+        }
+    }
+
+    /** A light queue has no route, so the brokers are those of its parent, as in RocketMQ's example. */
+    private static void pullLightQueue(DefaultMQPullConsumer inbox) throws Exception {
+        inbox.getDefaultMQPullConsumerImpl().getRebalanceImpl().getmQClientFactory().updateTopicRouteInfoFromNameServer("events");
+        for (MessageQueue parent : inbox.fetchSubscribeMessageQueues("events")) {
+            MessageQueue queue = new MessageQueue(LIGHT_QUEUE, parent.getBrokerName(), 0);
+            PullResult result = inbox.pull(queue, "*", Math.max(0, inbox.fetchConsumeOffset(queue, true)), 32);
+            if (result.getMsgFoundList() != null) {
+                result.getMsgFoundList().forEach(m -> record("consumed-inbox", m));
+            }
+            inbox.updateConsumeOffset(queue, result.getNextBeginOffset());
+            inbox.getDefaultMQPullConsumerImpl().updateConsumeOffsetToBroker(queue, result.getNextBeginOffset(), false);
+        }
     }
 
     /** Tries again when a busy machine answers late: a consumer whose start fails may consume all the same, until it is shut down. */
