@@ -198,7 +198,7 @@ func EachLeader(ctx context.Context, leaders []Leader, policy Policy, op Operati
 		switch err := results[i].Err; {
 		case err == nil && reached != nil:
 			source, sharing = leader, reached
-		case policy.Retry && client.IsUnauthorized(err) && slices.Contains(sharing, leader.Name) && client.IsUnauthorized(op(groupCtx, source)):
+		case policy.Retry && isDenied(err) && slices.Contains(sharing, leader.Name) && isDenied(op(groupCtx, source)):
 			// The source, too, now refuses the credentials that it accepted. So the user has changed their own password or
 			// permissions, and this broker group has applied that.
 			results[i] = Result{Name: leader.Name}
@@ -207,6 +207,9 @@ func EachLeader(ctx context.Context, leaders []Leader, policy Policy, op Operati
 	}
 	return results
 }
+
+// isDenied includes the refusals of admin.require_login, which client.IsUnauthorized leaves out.
+func isDenied(err error) bool { return client.IsCode(err, protocol.NoPermission) }
 
 // noteCatalogGroups returns a leader that stores the FieldCatalogGroups of its responses in groups.
 func noteCatalogGroups(leader Leader, groups *[]string) Leader {

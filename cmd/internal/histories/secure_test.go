@@ -154,3 +154,13 @@ func TestRequireLoginReplacesTheAddressCheck(t *testing.T) {
 		}
 	})
 }
+
+func TestAnAdministratorChangesTheirOwnUserWithoutAccessControl(t *testing.T) {
+	onSecureSite(t, func(h *history) {
+		h.boot()
+		h.must("cluster status")
+		h.must("user create second --super --password-file %s", h.passwordFile())
+		h.must("acl off")
+		h.must("user update admin --super=false")
+	})
+}
