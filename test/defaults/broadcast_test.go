@@ -28,7 +28,7 @@ type audience struct {
 	byName    sync.Map
 }
 
-func (a *audience) join(clients *driver, do string) {
+func (a *audience) join(clients *harness.Driver, do string) {
 	r := newRow(&row{do: do, cluster: a.cluster, clients: clients, serial: len(a.instances)}, news)
 	a.byName.Store(fmt.Sprint(news, "/", r.serial+1), r)
 	r.start("*", "all")
@@ -75,14 +75,14 @@ func TestBroadcasting(t *testing.T) {
 		return
 	}
 	a := &audience{cluster: startCluster(t)}
-	deliver := func(m delivery) {
+	deliver := func(m harness.Delivery) {
 		r, _ := a.byName.Load(m.Group)
 		r.(*row).deliver(m)
 	}
 	harness.Must(a.t, a.retry("topic", "create", news))
 	harness.Must(a.t, a.retry("group", "create", news, "--message-model", "broadcasting"))
 	a.sender = newRow(&row{producer: startDriver(t, deliver, "compat-java.sh", *javaVersion, a.nameServer(), "driver")}, news)
-	drivers := map[string]*driver{}
+	drivers := map[string]*harness.Driver{}
 	for _, language := range []string{"java", "go", "python"} {
 		drivers[language] = startDriver(t, deliver, "compat-v5.sh", language, a.proxy())
 		for _, do := range []string{"push", "push", "simple"} {
@@ -113,7 +113,7 @@ func TestBroadcasting(t *testing.T) {
 }
 
 // measure logs what many instances cost the nodes, idle and with a message in each queue every 5 s.
-func (a *audience) measure(clients *driver) {
+func (a *audience) measure(clients *harness.Driver) {
 	const rounds, pause = 4, 5 * time.Second
 	observe := func(what string, each func()) {
 		before, _ := a.usage()

@@ -14,7 +14,7 @@
 // # Flow
 //
 // network_test.go moves the test into a network namespace, for which it needs Linux, unshare and ip.
-// cluster_test.go starts the servers. driver_test.go talks to a process for each client library; those for gRPC use a
+// cluster_test.go starts the servers. driver_test.go starts a process for each client library; those for gRPC use a
 // local proxy. The clients get addresses, credentials and TLS, and no other setting. Each row has its own topic and
 // consumer group (row_test.go), and passes through the columns in order (table_test.go). broadcast_test.go has a
 // consumer group that broadcasts.

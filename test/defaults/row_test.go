@@ -12,6 +12,7 @@ import (
 
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/remoting/protocol"
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 // row is a consumer group with one kind of consumer, and its topic. Both have the row's name. After an error, its
@@ -22,7 +23,7 @@ type row struct {
 	grpc        string // the language of its gRPC client; "" for the Java remoting client
 
 	cluster           *cluster
-	producer, clients *driver
+	producer, clients *harness.Driver
 	err               error
 	serial            int
 	running           map[string]func() // stops what receives for an instance
@@ -56,7 +57,7 @@ type cell struct {
 	wrongLag        string // the first observation, or ""
 }
 
-func (r *row) deliver(m delivery) {
+func (r *row) deliver(m harness.Delivery) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if _, again := r.received[m.Body]; !again {
@@ -83,9 +84,9 @@ func (r *row) send(tag, queues string) []string {
 		return nil
 	}
 	r.serial++
-	var a answer
+	var a harness.Answer
 	body := fmt.Sprintf("takes=%d %s%d", r.takes.Milliseconds(), tag, r.serial)
-	a, r.err = r.producer.ask(request{Do: "send", Topic: r.name, Tag: tag, Body: body, Queues: queues})
+	a, r.err = r.producer.Ask(harness.Request{Do: "send", Topic: r.name, Tag: tag, Body: body, Queues: queues})
 	for body, at := range a.Sent {
 		r.sent, r.sentAt[body] = append(r.sent, body), time.UnixMilli(at)
 	}
@@ -104,7 +105,7 @@ func (r *row) start(filter, queues string) string {
 	r.serial++
 	instance := fmt.Sprint(r.name, "/", r.serial)
 	r.try(func() error {
-		_, err := r.clients.ask(request{Do: r.do, Group: instance, Topic: r.name, Filter: filter, Queues: queues, Wait: 3000})
+		_, err := r.clients.Ask(harness.Request{Do: r.do, Group: instance, Topic: r.name, Filter: filter, Queues: queues, Wait: 3000})
 		if err != nil {
 			r.cluster.t.Logf("%s starts again after: %v", instance, err)
 		}
@@ -122,10 +123,10 @@ func (r *row) start(filter, queues string) string {
 // receive is the loop of an application with a simple consumer. What it fails to acknowledge comes again.
 func (r *row) receive(ctx context.Context, instance string) {
 	for ctx.Err() == nil {
-		var a answer
+		var a harness.Answer
 		_ = eventually(func() (err error) {
 			if ctx.Err() == nil {
-				a, err = r.clients.ask(request{Do: "receive", Group: instance, Most: 16, Lease: 15_000})
+				a, err = r.clients.Ask(harness.Request{Do: "receive", Group: instance, Most: 16, Lease: 15_000})
 			}
 			return err
 		})
@@ -133,7 +134,7 @@ func (r *row) receive(ctx context.Context, instance string) {
 			var takes time.Duration
 			_, _ = fmt.Sscanf(m.Body, "takes=%d", &takes) // every body begins so
 			wait.Sleep(ctx, takes*time.Millisecond)
-			_, _ = r.clients.ask(request{Do: "ack", Ref: m.Ref})
+			_, _ = r.clients.Ask(harness.Request{Do: "ack", Ref: m.Ref})
 		}
 	}
 }
@@ -142,7 +143,7 @@ func (r *row) stop(instance string) {
 	r.running[instance]()
 	delete(r.running, instance)
 	if r.err == nil {
-		_, r.err = r.clients.ask(request{Do: "stop", Group: instance})
+		_, r.err = r.clients.Ask(harness.Request{Do: "stop", Group: instance})
 	}
 }
 

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/raftmq/raftmq/test/harness"
 )
 
 var javaVersion = flag.String("java", "", "the version of the Java remoting client with which TestConsumersMissNothing runs")
@@ -191,10 +193,10 @@ func TestConsumersMissNothing(t *testing.T) {
 		newRow(r, fmt.Sprint(r.do, i))
 		byName[r.name] = r
 	}
-	deliver := func(m delivery) { byName[strings.Split(m.Group, "/")[0]].deliver(m) }
+	deliver := func(m harness.Delivery) { byName[strings.Split(m.Group, "/")[0]].deliver(m) }
 	c := startCluster(t)
 	remoting := startDriver(t, deliver, "compat-java.sh", *javaVersion, c.nameServer(), "driver")
-	drivers := map[string]*driver{"": remoting}
+	drivers := map[string]*harness.Driver{"": remoting}
 	for _, r := range rows {
 		if drivers[r.grpc] == nil {
 			drivers[r.grpc] = startDriver(t, deliver, "compat-v5.sh", strings.ToLower(r.grpc), c.proxy())

@@ -10,7 +10,7 @@
 //
 // program.go builds raftmq and runs commands. process.go starts servers, and cluster.go dev clusters, for which
 // cluster_file.go writes a file. ports.go finds free ports, setup.go makes files and directories, and wait.go waits for
-// a condition.
+// a condition. driver.go talks to the processes that run stock clients.
 //
 // # Environment
 //

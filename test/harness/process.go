@@ -24,6 +24,12 @@ type Process struct {
 // Start starts a command. Its standard output and error go into its log, unless cmd sends them elsewhere.
 func Start(t testing.TB, cmd *exec.Cmd) *Process {
 	t.Helper()
+	return StartWith(t, cmd, (*exec.Cmd).Start)
+}
+
+// StartWith is Start with a function in place of cmd.Start, such as one that starts cmd in another network namespace.
+func StartWith(t testing.TB, cmd *exec.Cmd, start func(*exec.Cmd) error) *Process {
+	t.Helper()
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	Must(t, err)
 	defer log.Close()
@@ -34,7 +40,7 @@ func Start(t testing.TB, cmd *exec.Cmd) *Process {
 		cmd.Stderr = log
 	}
 	cmd.SysProcAttr = ownGroup()
-	Must(t, cmd.Start())
+	Must(t, start(cmd))
 	running, exited := context.WithCancel(context.Background())
 	p := &Process{Process: cmd.Process, Running: running, t: t, log: log.Name()}
 	go func() {
@@ -50,7 +56,7 @@ func Start(t testing.TB, cmd *exec.Cmd) *Process {
 
 // showLog shows the end of a log if the test has failed.
 func showLog(t testing.TB, name, file string) {
-	if text, err := os.ReadFile(file); err == nil && t.Failed() {
+	if text, err := os.ReadFile(file); err == nil && len(text) > 0 && t.Failed() {
 		t.Logf("the log of %s ends with:\n%s", name, text[max(0, len(text)-4000):])
 	}
 }
