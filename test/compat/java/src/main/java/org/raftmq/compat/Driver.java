@@ -36,10 +36,12 @@ import org.apache.rocketmq.common.message.MessageQueue;
  * </pre>
  *
  * "queues" is all, even or odd by queue id, or first for a single queue. A body that begins with "takes=500 " keeps its
- * consumer busy for so many milliseconds.
+ * consumer busy for so many milliseconds, and one with the word "fails=2" fails in a listener at the first two attempts.
+ * A send without "queues" is one call of a producer, see {@link DriverSends}.
  */
 final class Driver {
     private final DefaultMQProducer producer = new DefaultMQProducer("driver", Users.PUBLISHER.hook());
+    private final DriverSends sends = new DriverSends(producer);
     private final Map<String, List<MessageQueue>> queuesByTopic = new ConcurrentHashMap<>();
     private final Map<String, AutoCloseable> consumers = new ConcurrentHashMap<>();
 
@@ -58,7 +60,9 @@ final class Driver {
         JSONObject answer = new JSONObject().fluentPut("n", request.get("n"));
         try {
             String action = request.getString("do");
-            if (action.equals("send")) {
+            if (action.equals("send") && !request.containsKey("queues")) {
+                sends.send(request);
+            } else if (action.equals("send")) {
                 answer.put("sent", send(request));
             } else if (action.equals("stop")) {
                 consumers.remove(request.getString("group")).close();
@@ -101,15 +105,11 @@ final class Driver {
         DefaultMQPushConsumer consumer = Users.SUBSCRIBER.pushConsumer(instance.split("/")[0]);
         consumer.subscribe(request.getString("topic"), request.getString("filter"));
         if (request.getString("do").equals("orderly")) {
-            consumer.registerMessageListener((MessageListenerOrderly) (messages, context) -> {
-                report(instance, messages);
-                return ConsumeOrderlyStatus.SUCCESS;
-            });
+            consumer.registerMessageListener((MessageListenerOrderly) (messages, context) ->
+                report(instance, messages) ? ConsumeOrderlyStatus.SUCCESS : ConsumeOrderlyStatus.SUSPEND_CURRENT_QUEUE_A_MOMENT);
         } else {
-            consumer.registerMessageListener((MessageListenerConcurrently) (messages, context) -> {
-                report(instance, messages);
-                return ConsumeConcurrentlyStatus.CONSUME_SUCCESS;
-            });
+            consumer.registerMessageListener((MessageListenerConcurrently) (messages, context) ->
+                report(instance, messages) ? ConsumeConcurrentlyStatus.CONSUME_SUCCESS : ConsumeConcurrentlyStatus.RECONSUME_LATER);
         }
         consumer.start();
         return consumer::shutdown;
@@ -140,14 +140,29 @@ final class Driver {
         };
     }
 
-    private static void report(String instance, Collection<MessageExt> messages) {
+    /** Prints the messages, does what their bodies say, and returns whether all have succeeded. */
+    private static boolean report(String instance, Collection<MessageExt> messages) {
+        boolean succeeded = true;
         for (MessageExt m : messages) {
             String body = new String(m.getBody(), StandardCharsets.UTF_8);
-            System.out.println("{\"got\":[{\"group\":" + Json.text(instance) + ",\"body\":" + Json.text(body) + "}]}");
+            boolean fails = m.getReconsumeTimes() < Integer.parseInt(word(body, "fails", "0"));
+            succeeded &= !fails;
+            System.out.println("{\"got\":[{\"group\":" + Json.text(instance) + ",\"body\":" + Json.text(body) + ",\"fails\":" + fails + "}]}");
             if (body.startsWith("takes=")) {
                 work(Long.parseLong(body.split("[= ]")[1]));
             }
         }
+        return succeeded;
+    }
+
+    /** The value that a body gives to a name, as in "a fails=2". */
+    static String word(String body, String name, String otherwise) {
+        for (String word : body.split(" ")) {
+            if (word.startsWith(name + "=")) {
+                return word.substring(name.length() + 1);
+            }
+        }
+        return otherwise;
     }
 
     private static void work(long millis) {
