@@ -124,13 +124,13 @@ func (c *Consumer) consume(q *pb.MessageQueue) {
 	}
 	for _, m := range batch {
 		s := m.GetSystemProperties()
-		delivery := c.ledger.received(c.Group, s.GetMessageId())
+		delivery := c.ledger.Received(c.Group, s.GetMessageId())
 		switch {
 		case c.Ordered && blocked[s.GetMessageGroup()], c.Fails != nil && c.Fails(s.GetMessageId(), delivery):
 			blocked[s.GetMessageGroup()] = true
 			answers.Go(func() { c.postpone(s) })
 		default:
-			c.ledger.processed(c.Group, s.GetMessageId())
+			c.ledger.Processed(c.Group, s.GetMessageId())
 			answers.Go(func() { c.acknowledge(s) })
 		}
 	}

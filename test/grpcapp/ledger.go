@@ -46,7 +46,8 @@ func (l *Ledger) Subscribed(s Subscription) {
 	l.groups[s.Group] = &group{Subscription: s, from: len(l.sends), deliveries: map[string]int{}, done: map[string]bool{}}
 }
 
-func (l *Ledger) sending(m Message) {
+// Sending records that a producer begins to send a message.
+func (l *Ledger) Sending(m Message) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := &send{Message: m, index: len(l.sends), due: time.Now().Add(m.Delay).Truncate(time.Millisecond)}
@@ -61,7 +62,8 @@ func (l *Ledger) sending(m Message) {
 	l.sends, l.byID[m.ID] = append(l.sends, s), s
 }
 
-func (l *Ledger) acknowledged(id string) {
+// Sent records that the cluster has acknowledged a send.
+func (l *Ledger) Sent(id string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.byID[id].acked = true
@@ -73,8 +75,8 @@ func (l *Ledger) checked(id string) {
 	l.byID[id].checks++
 }
 
-// received returns how often the consumer group has been given the message.
-func (l *Ledger) received(name, id string) int {
+// Received records a delivery, and returns how often the consumer group has been given the message.
+func (l *Ledger) Received(name, id string) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	g, s := l.groups[name], l.byID[id]
@@ -92,7 +94,8 @@ func (l *Ledger) received(name, id string) int {
 	return g.deliveries[id]
 }
 
-func (l *Ledger) processed(name, id string) {
+// Processed records that a listener has succeeded with a message.
+func (l *Ledger) Processed(name, id string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	g, s := l.groups[name], l.byID[id]

@@ -9,14 +9,14 @@ import (
 func TestLedgerFindsBrokenPromises(t *testing.T) {
 	sent := func(l *Ledger, all ...Message) {
 		for _, m := range all {
-			l.sending(m)
-			l.acknowledged(m.ID)
+			l.Sending(m)
+			l.Sent(m.ID)
 		}
 	}
 	consumed := func(l *Ledger, ids ...string) {
 		for _, id := range ids {
-			l.received("g", id)
-			l.processed("g", id)
+			l.Received("g", id)
+			l.Processed("g", id)
 		}
 	}
 	a, b := Message{ID: "a", Topic: "T", Tag: "x", MessageGroup: "k"}, Message{ID: "b", Topic: "T", Tag: "x", MessageGroup: "k"}
@@ -27,9 +27,9 @@ func TestLedgerFindsBrokenPromises(t *testing.T) {
 	}{
 		{"all is consumed in order", func(l *Ledger) { sent(l, a, b); consumed(l, "a", "b", "a") }, ""},
 		{"a dead letter is done", func(l *Ledger) { sent(l, a, b); l.DeadLetter("g", "a"); consumed(l, "b") }, ""},
-		{"a send without an answer is not owed", func(l *Ledger) { l.sending(a) }, ""},
+		{"a send without an answer is not owed", func(l *Ledger) { l.Sending(a) }, ""},
 		{"a message is skipped", func(l *Ledger) { sent(l, a) }, "never got"},
-		{"a failed message vanishes", func(l *Ledger) { sent(l, a); l.received("g", "a") }, "no dead letters"},
+		{"a failed message vanishes", func(l *Ledger) { sent(l, a); l.Received("g", "a") }, "no dead letters"},
 		{"a message overtakes", func(l *Ledger) { sent(l, a, b); consumed(l, "b", "a") }, "before it was done with a"},
 		{"another tag", func(l *Ledger) { sent(l, Message{ID: "a", Topic: "T", Tag: "y"}); consumed(l, "a") }, "filter excludes"},
 		{"a rollback is delivered", func(l *Ledger) { sent(l, Message{ID: "a", Topic: "T", Tag: "x", Outcome: Rollback}); consumed(l, "a") }, "never committed"},

@@ -52,13 +52,13 @@ func NewProducer(o Options, topics ...string) (*Producer, error) {
 
 // Send repeats a send until it is acknowledged or ctx ends. It makes one attempt also if ctx has ended.
 func (p *Producer) Send(ctx context.Context, m Message) error {
-	p.ledger.sending(m)
+	p.ledger.Sending(m)
 	p.outcomes.Store(m.ID, m.Outcome)
 	req := &pb.SendMessageRequest{Messages: []*pb.Message{m.encode()}}
 	for {
 		resp, err := call(p.ctx, p.rpc.SendMessage, req)
 		if err == nil {
-			p.ledger.acknowledged(m.ID)
+			p.ledger.Sent(m.ID)
 			if m.Outcome != 0 && !m.Silent {
 				p.end(m.Topic, m.ID, resp.GetEntries()[0].GetTransactionId(), pb.TransactionSource_SOURCE_CLIENT)
 			}

@@ -14,4 +14,11 @@ var historyMutants = []mutant{
 		becomes: "r.AppendForwardedFields(fields[:0]).Set(\"e\", \"1\"), Body: r.Body,",
 		pkg:     simTests, test: "TestHistories", args: []string{"-class", "H-crash", "-histories", "1", "-seed", "11"},
 	},
+	{
+		name: "delayed-dropped", what: "a new leader drops the delayed messages that its predecessor has stored",
+		file: "broker/internal/schedule/delay.go", is: "\tdue := 0\n",
+		becomes: "\tif at, err := d.messages.PendingGroupTime(units[0].Position); err == nil && at <= d.termStart() {\n" +
+			"\t\treturn 0, d.advance(ctx, level, cursor, cursor+1, nil)\n\t}\n\tdue := 0\n",
+		pkg: "test/soak", test: "TestSoak", args: []string{"-steps", "kill-all", "-clients", "java", "-patience", "90s", "-test.timeout", "5m"},
+	},
 }
