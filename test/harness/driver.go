@@ -40,6 +40,7 @@ type Answer struct {
 type Delivery struct {
 	Group, Body string
 	Ref         int
+	Attempt     int  // as the broker counts; only gRPC drivers tell it
 	Fails       bool // the listener reports a failure
 }
 

@@ -21,8 +21,8 @@ const (
 	compatJava, javaVersion = "../../scripts/compat-java.sh", "5.5.0"
 	compatV5                = "../../scripts/compat-v5.sh"
 
-	queues    = 2                      // of a topic in each broker group
-	sendPause = 500 * time.Millisecond // after each attempt of a lane
+	queues    = 2           // of a topic in each broker group
+	sendPause = time.Second // after each attempt of a lane
 )
 
 // client is a stock client library with its default settings, and its way to the cluster.
@@ -72,6 +72,9 @@ func (r *run) createStream(s stream) {
 	group := []string{"group", "create", s.name()}
 	if s.kind == ordered {
 		topic = append(topic, "--ordered")
+	}
+	if s.kind == ordered && s.client == "go" { // it ignores a fixed queue layout; see docs/resize.md
+		topic = append(topic, "--groups", "1")
 	}
 	if s.kind == ordered && clients[s.client].grpc {
 		group = append(group, "--ordered")

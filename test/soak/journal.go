@@ -30,6 +30,7 @@ type entry struct {
 	delay                         time.Duration
 	sent, acknowledged, processed time.Duration
 	failures, duplicates          int // of listeners
+	lost                          int // deliveries that a broker has counted, but that no listener has seen
 }
 
 // wait is defined by invariant 1. It is negative until the message is processed.
@@ -90,6 +91,7 @@ func (j *journal) delivered(d harness.Delivery) {
 		e.failures++
 	default:
 		e.processed = j.now()
+		e.lost = max(0, d.Attempt-1-e.failures)
 	}
 }
 
@@ -134,8 +136,8 @@ func (j *journal) describe(e *entry) string {
 		}
 		return fmt.Sprintf("after %.0f s", (at - e.sent).Seconds())
 	}
-	return fmt.Sprintf("%s, sent at %s, acknowledged %s, processed %s, failed listeners: %d",
-		e.id, j.began.Add(e.sent).Format(time.TimeOnly), after(e.acknowledged), after(e.processed), e.failures)
+	return fmt.Sprintf("%s, sent at %s, acknowledged %s, processed %s, failed listeners: %d, lost deliveries: %d",
+		e.id, j.began.Add(e.sent).Format(time.TimeOnly), after(e.acknowledged), after(e.processed), e.failures, e.lost)
 }
 
 func asError(problems []string) error {

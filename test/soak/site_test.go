@@ -30,7 +30,7 @@ const (
 
 // changes are all that differs from the cluster file of config init. The Go client has no TLS.
 var changes = strings.NewReplacer(
-	"store {", "store {\n    disk_reserve = \"64MiB\"\n    disk_free_min = \"512MiB\"",
+	"store {", "store {\n    disk_reserve = \"64MiB\"\n    disk_free_min = \"704MiB\"",
 	"tls {", "tls {\n  plain_clients = true",
 )
 

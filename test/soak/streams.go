@@ -18,8 +18,8 @@ type kind struct {
 }
 
 var (
-	plain         = kind{"plain", 2, 48 << 10} // these turn the log over
-	ordered       = kind{"ordered", 6, 100}
+	plain         = kind{"plain", 2, 64 << 10} // these turn the log over
+	ordered       = kind{"ordered", 4, 100}
 	delayed       = kind{"delayed", 1, 100}
 	transactional = kind{"transactional", 1, 100}
 
