@@ -36,8 +36,8 @@ var (
 const (
 	// calm is the time from a healed cluster to the next step.
 	calm = 15 * time.Second
-	// watchMin is the shortest time over which growth is judged.
-	watchMin = 5 * time.Minute
+	// watchMin is the shortest time over which growth is judged. The tail caches need about four minutes to fill.
+	watchMin = 10 * time.Minute
 )
 
 func isAskedFor() bool { return *length > 0 || *stepNames != "" }
