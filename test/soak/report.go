@@ -77,7 +77,7 @@ func (j *journal) picture(steps []bench.Period) []byte {
 	var charts []bench.Timeline
 	for ofClient := range slices.Chunk(j.streams, len(kinds)) {
 		chart := bench.Timeline{
-			Title: ofClient[0].client + ": longest time from send to delivery, including the retries of producers and failing listeners",
+			Title: ofClient[0].client + ": longest time from send to delivery, including retries",
 			Waits: map[string][]time.Duration{},
 		}
 		for _, s := range ofClient {
