@@ -29,7 +29,7 @@ func main() {
 	flag.StringVar(&o.raftmq, "raftmq", "", "`program` to measure")
 	flag.StringVar(&o.baseline, "baseline", "", "another raftmq `program`; the comparison is printed, and stays out of the page")
 	flag.BoolVar(&o.withProxy, "proxy", false, "also measure RocketMQ's gRPC proxy, which needs a long warm-up; the comparison is printed, and stays out of the page")
-	flag.BoolVar(&o.isSustained, "sustained", false, "instead of the usual plan, measure a stock producer and consumer together, and write only their table")
+	flag.BoolVar(&o.isSustained, "sustained", false, "instead of the usual plan, measure a stock producer and consumer on raftmq, and write only their table")
 	flag.StringVar(&o.peers, "peers", "", "`versions` of the peers, for the page")
 	flag.StringVar(&o.docs, "docs", "docs", "`directory` of performance.md; a run replaces its tables, its chart and performance.jsonl")
 	flag.StringVar(&o.only, "only", "", "measure only the systems whose names match this `regexp`")

@@ -133,7 +133,7 @@ func (r *results) blocks() map[string]string {
 }
 
 func (r *results) sustainedBlocks() map[string]string {
-	table := r.table(sustainedFigures, raftmq, rocketMQSync, rocketMQAsync, rocketMQSingle)
+	table := r.table(sustainedFigures, raftmq)
 	method := fmt.Sprintf("This table is of %s, on %s: `scripts/measure/performance.sh %s`.", r.Version, r.Machine, r.Flags)
 	return map[string]string{"sustained": table + "\n" + method + "\n"}
 }

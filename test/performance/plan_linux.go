@@ -42,23 +42,12 @@ func newTurn(s *system, loads ...load) *turn {
 
 // plan returns the three parts of a run. Each ends before the next begins, so a time limit cuts the later ones. Each
 // begins with RocketMQ, whose warm-up is also that of the Java client. The mixed workload is last, because RocketMQ
-// keeps its topics. With -sustained there is only one part, for which the JVMs are warmed up with a consumer.
+// keeps its topics.
 func (r *runner) plan() (first, second, mixed []*turn) {
 	ours := r.raftmqSystem(raftmq, r.raftmq, 3)
 	single := r.rocketMQSystem(rocketMQSingle, "single.sh", 22000, r.warmUp)
 	replicated := r.rocketMQSystem(rocketMQSync, "replicated.sh", 22100, r.warmUp*4/3, "SYNC_FLUSH")
 	unflushed := r.rocketMQSystem(rocketMQAsync, "replicated.sh", 22400, r.warmUp*4/3, "ASYNC_FLUSH")
-	other := r.raftmqSystem(baseline, r.baseline, 3)
-	if r.isSustained {
-		for _, s := range []*system{single, unflushed, replicated, ours} {
-			first = append(first, newTurn(s, r.sustained))
-		}
-		if r.baseline != "" {
-			first = append(first, newTurn(other, r.sustained))
-		}
-		return first, nil, nil
-	}
-
 	first = []*turn{newTurn(single, r.steady, r.remoting), newTurn(unflushed, r.remoting), newTurn(replicated, r.steady, r.remoting),
 		newTurn(ours, r.steady, r.remoting, r.pop)}
 	mixed = []*turn{newTurn(single, r.mixed), newTurn(replicated, r.mixed), newTurn(ours, r.mixed)}
@@ -66,6 +55,7 @@ func (r *runner) plan() (first, second, mixed []*turn) {
 		second = append(second, newTurn(r.proxySystem(single, 22200), r.grpc, r.grpcEndToEnd))
 	}
 	if r.baseline != "" {
+		other := r.raftmqSystem(baseline, r.baseline, 3)
 		first = append(first, newTurn(other, r.steady, r.remoting, r.pop))
 		second = append(second, newTurn(other, r.grpc, r.grpcEndToEnd))
 		mixed = append(mixed, newTurn(other, r.mixed))
@@ -79,6 +69,19 @@ func (r *runner) plan() (first, second, mixed []*turn) {
 		newTurn(r.raftmqSystem(raftmqAsync, r.raftmq, 3), r.generator),
 		newTurn(jetStreamSystem(jetStream, "2m"), r.publish),
 	), mixed
+}
+
+// sustainedPlan returns the turns of a run with -sustained. The first one also warms up the Java clients.
+func (r *runner) sustainedPlan() []*turn {
+	ours := r.raftmqSystem(raftmq, r.raftmq, 3)
+	warmOnce := sync.OnceValue(func() error { return r.warmProducer(ours, "sustained", ours.nameServer, r.warmUp) })
+	warmUp := func(*system, time.Duration) error { return warmOnce() }
+
+	turns := []*turn{newTurn(ours, warmUp, r.sustained)}
+	if r.baseline != "" {
+		turns = append(turns, newTurn(r.raftmqSystem(baseline, r.baseline, 3), r.sustained))
+	}
+	return turns
 }
 
 func runPlan(o *options, work string) error {
@@ -99,6 +102,11 @@ func runPlan(o *options, work string) error {
 		results: json.NewEncoder(io.MultiWriter(file, os.Stderr))}
 	if err := r.results.Encode(setting); err != nil {
 		return err
+	}
+
+	if o.isSustained {
+		r.runRounds(r.sustainedPlan(), only, o.rounds, o.each)
+		return nil
 	}
 	first, second, mixed := r.plan()
 	r.runRounds(first, only, o.rounds, o.each)

@@ -178,9 +178,6 @@ func (r *runner) rocketMQSystem(name, script string, port int, warmUp time.Durat
 			return r.settle(s)
 		},
 		warmUp: func(s *system) error {
-			if r.isSustained {
-				return r.warmProducer(s, "sustained", s.nameServer, warmUp)
-			}
 			// Reads come first, so that the code for sends is compiled last. A cold broker may fail this run.
 			if _, err := r.bench(s, warmUp/4, "e2e", "--warmup", "0s", "--rate", "3000", "-w", "16"); err != nil {
 				log.Printf("%s: warming up: %v", name, err)
