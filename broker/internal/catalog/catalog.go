@@ -72,6 +72,7 @@ type session struct {
 	server  *catalogserver.Server // nil unless this broker group holds the catalog
 	legacy  *legacy.Term
 	call    func(context.Context, *catalogserver.Request) (*catalogserver.Response, error)
+	changes batcher
 	tasks   sync.WaitGroup
 	reports sync.Map // by topic id, since when a Report has been under way
 
@@ -114,6 +115,7 @@ func (c *Catalog) newSession(ctx context.Context) (s *session, end func()) {
 	d, closeClient := &c.deps, func() {}
 	ctx, cancel := context.WithCancel(ctx)
 	s = &session{Catalog: c, ctx: ctx, turn: make(chan struct{}, 1)}
+	s.changes = batcher{request: s.request, slots: make(chan struct{}, batchesMax)}
 	c.SubscriptionsChanged()
 	s.legacy = s.newLegacyTerm()
 	if c.holdsCatalog() {

@@ -294,7 +294,7 @@ func (s *session) write(ctx context.Context, change *Change) (*catalogserver.Res
 		return &catalogserver.Response{}, err
 	}
 
-	resp, err := s.request(ctx, req)
+	resp, err := s.changes.send(ctx, req)
 	if err != nil {
 		return nil, &catalogserver.Error{Failure: catalogserver.FailureOf(err), Remark: err.Error()}
 	}

@@ -23,6 +23,7 @@
 //	deleted_group.go  the same for a consumer group
 //	change.go     an admin request: sync, run the handler, write to the catalog, sync, answer
 //	placement.go  the same for the placement of a topic and the state of a broker group
+//	batch.go      concurrent topic updates share a request to the catalog
 //	legacy.go     what package legacy needs of a session
 //	first_use.go  reports what a topic's first messages decide: that it exists, and how its keys map to queues
 //	holder.go     what package nodes needs of the catalog on its leader
