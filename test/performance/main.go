@@ -38,7 +38,7 @@ func main() {
 	flag.IntVar(&o.mixedRate, "mixed-rate", 2000, "messages a second in the mixed workload; lower it if they fill the processors")
 	flag.DurationVar(&o.mixedEach, "mixed-each", time.Minute, "length of a sample of the mixed workload")
 	flag.DurationVar(&o.each, "each", 3*time.Second, "usual length of a sample in the first part; the second part takes two thirds of it")
-	flag.DurationVar(&o.warmUp, "warm-up", 90*time.Second, "load on RocketMQ before its first sample; a replicated one gets a third more")
+	flag.DurationVar(&o.warmUp, "warm-up", 90*time.Second, "load on RocketMQ before its first sample; a replicated one gets a third more. With -sustained, also on the stock clients")
 	flag.DurationVar(&o.warmUpMax, "warm-up-max", 10*time.Minute, "further load on RocketMQ, which ends when its rate is steady")
 	flag.DurationVar(&o.limit, "limit", 90*time.Minute, "stop after this time, and keep the samples so far")
 	renderOnly := flag.Bool("render", false, "only write the page from performance.jsonl")
