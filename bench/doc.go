@@ -18,7 +18,6 @@
 // interference.go measures the tool's own pauses. A CapacitySearch (capacity.go) finds the highest rate within a latency
 // limit. Versus (versus.go) compares two clusters with the warm-up and the rounds of rounds.go and the curves of
 // curve.go; versus_results.go and versus_html.go report on it. merge.go adds up the reports of several generators.
-// timeline.go draws the waits of a long run with faults.
 //
 // Everything but endpoint.go, interference.go, rounds.go, versus.go, target.go, simple.go, receive.go, mixed.go, mixed_setup.go, paths.go, streams.go, stream.go, producers.go, consume.go, order.go, readback.go, run.go and host.go works without a network and a clock of its own.
 //

@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/raftmq/raftmq/bench"
 	_ "github.com/raftmq/raftmq/internal/bubble"
 	"github.com/raftmq/raftmq/test/harness"
 )
@@ -126,7 +125,7 @@ func TestTheReportOfALongRunIsShort(t *testing.T) {
 		for n := 2; n < 7200; n++ {
 			s.deliver(time.Second, s.send(ordered, n))
 		}
-		steps := []bench.Period{{Name: "cut", To: 10 * time.Second}, {Name: "wipe", From: time.Hour, To: 2 * time.Hour}}
+		steps := []period{{name: "cut", to: 10 * time.Second}, {name: "wipe", from: time.Hour, to: 2 * time.Hour}}
 
 		if got := s.longWaits(steps); !strings.HasPrefix(got, "- 198 s, during [cut]: c-ordered/0/0,") || strings.Count(got, "\n") != 1 {
 			t.Errorf("the long waits are:\n%s", got)

@@ -16,7 +16,8 @@
 //	streams.go        the kinds of messages
 //	journal.go        what became of each message; the Ledger of test/grpcapp judges loss, order and transactions
 //	growth.go         judges memory, goroutines and files
-//	report.go         the table, the long waits and the picture
+//	report.go         the table and the long waits
+//	picture.go        the waits of each client, with the steps
 //
 // # Invariants
 //

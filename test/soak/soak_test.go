@@ -17,7 +17,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raftmq/raftmq/bench"
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/test/cluster"
 	"github.com/raftmq/raftmq/test/harness"
@@ -66,7 +65,7 @@ type run struct {
 	random  *rand.Rand
 	journal *journal
 	drivers map[string]*harness.Driver // by client
-	taken   []bench.Period
+	taken   []period
 	resizes int
 	growth  string // the table of the gauges
 }
@@ -179,7 +178,7 @@ func (r *run) take(s step) {
 	r.logf("%s", s.name)
 	began := r.journal.now()
 	s.take(r)
-	r.taken = append(r.taken, bench.Period{Name: s.name, From: began, To: r.journal.now()})
+	r.taken = append(r.taken, period{name: s.name, from: began, to: r.journal.now()})
 	r.logf("  over")
 	r.heal()
 }
