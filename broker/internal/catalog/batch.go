@@ -61,21 +61,20 @@ func (b *batcher) send(ctx context.Context, req *catalogserver.Request) (*catalo
 	}
 
 	<-u.done
-	if failure := catalogserver.FailureOf(u.err); failure == catalogserver.Invalid || failure == catalogserver.Conflict {
-		return b.request(ctx, req) // the catalog may have refused another update of the batch
-	}
 	return u.resp, u.err
 }
 
 // sendBatch sends an update with others that wait, unless a batch has it already. It frees the caller's slot.
 func (b *batcher) sendBatch(ctx context.Context, first *topicUpdate) {
 	defer func() { <-b.slots }()
-	if !b.withdraw(first) {
-		return
+	if b.withdraw(first) {
+		b.write(ctx, b.fill(first))
 	}
+}
 
-	batch := b.fill(first)
-	req := *first.req
+// write gives each update its outcome. The catalog refuses a request as a whole, so a refused batch is sent in halves.
+func (b *batcher) write(ctx context.Context, batch []*topicUpdate) {
+	req := *batch[0].req
 	req.Records = nil
 	for _, u := range batch {
 		req.Records = append(req.Records, u.req.Records[0])
@@ -83,6 +82,12 @@ func (b *batcher) sendBatch(ctx context.Context, first *topicUpdate) {
 	}
 
 	resp, err := b.request(ctx, &req)
+	failure := catalogserver.FailureOf(err)
+	if isRefused := failure == catalogserver.Invalid || failure == catalogserver.Conflict; isRefused && len(batch) > 1 {
+		b.write(ctx, batch[:len(batch)/2])
+		b.write(ctx, batch[len(batch)/2:])
+		return
+	}
 	for _, u := range batch {
 		u.resp, u.err = resp, err
 		close(u.done)

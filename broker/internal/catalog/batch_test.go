@@ -72,7 +72,7 @@ func TestEachUpdateOfABatchGetsItsOwnOutcome(t *testing.T) {
 				}
 
 				for i := range others {
-					update(fmt.Sprint(i), "", 4*time.Second, "")
+					update(fmt.Sprint(i), "", 20*time.Second, "")
 				}
 				update(odd.topic, odd.epoch, odd.timeout, odd.failure)
 				all.Wait()
