@@ -37,6 +37,7 @@ type member struct {
 	fs   *vfs.Mem
 
 	proxyListener net.Listener
+	stopProxy     func()     // leaves the broker running
 	proxyEnded    chan error // the result of the proxy's Run
 }
 
@@ -97,7 +98,12 @@ func (c *cluster) startProxy(p *simcluster.Process) {
 		CurrentMessageBytesMax: func() int { return int(c.messageBytesMax.Load()) },
 		Members:                map[string]func(context.Context, net.Conn) error{groupName: p.Node.Members[0].Broker().ServeConn}})
 	c.sim.Must(err)
-	p.Go(func(ctx context.Context) { m.proxyEnded <- proxy.Run(ctx) })
+	stopping, stopProxy := context.WithCancel(context.Background())
+	m.stopProxy = stopProxy
+	p.Go(func(ctx context.Context) {
+		context.AfterFunc(ctx, stopProxy)
+		m.proxyEnded <- proxy.Run(stopping)
+	})
 	c.members = append(c.members, m)
 }
 

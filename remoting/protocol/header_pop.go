@@ -14,6 +14,15 @@ const (
 // gets no more than maxMsgNums. RocketMQ ignores the field.
 const FieldPrefetch = "raftmq.prefetch"
 
+// A proxy numbers the pops of a push consumer, so that a raftmq broker gives no message to one that a later pop has
+// superseded. RocketMQ ignores the fields.
+const (
+	// FieldSeries is a random number that stands for one assignment of one client at one proxy.
+	FieldSeries = "raftmq.series"
+	// FieldSequence is a number that grows with each pop of the series.
+	FieldSequence = "raftmq.sequence"
+)
+
 // PrefetchMax is the most messages of one response to a pop with FieldPrefetch.
 //
 // A request for more gets that many.

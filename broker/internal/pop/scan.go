@@ -17,6 +17,7 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/tier"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
+	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 const (
@@ -109,6 +110,10 @@ func (b *batch) timeSliceOver() bool { return time.Since(b.started) > scanTimeSl
 // tryPop scans the queues for req. It reports true if req has been taken care of: it has been or will be answered, or
 // it will be served again. If it returns false and no error, no message is available and the caller parks req.
 func (h *handler) tryPop(req *request) (handled bool, err error) {
+	if req.isSuperseded {
+		req.respondEmpty(protocol.PollingTimeout, protocol.PullNoMessageInQueue)
+		return true, nil
+	}
 	if handled, err = h.filters.route(req); handled || err != nil {
 		return handled, err
 	}

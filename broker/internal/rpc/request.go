@@ -134,10 +134,12 @@ func (r *Request) Fail(err error) {
 	r.ReplyError(&resp)
 }
 
-// DropIfAbandoned discards a send whose connection closed while it waited, and reports whether it did. The client
-// retries such a send elsewhere, so storing it now would create a duplicate. One-way sends are never dropped.
+// DropIfAbandoned discards a send or a long poll whose connection closed while it waited, and reports whether it did.
+// The client retries it elsewhere, so the send would create a duplicate, and the poll would lease messages to nobody.
+// One-way sends are never dropped.
 func (r *Request) DropIfAbandoned() bool {
-	if !r.Rule.StoresMessage || r.IsOneway() || r.FirstOnewayAttempt || !r.Conn.Closed() {
+	isRetried := r.Rule.StoresMessage || r.IsLongPoll()
+	if !isRetried || r.IsOneway() || r.FirstOnewayAttempt || !r.Conn.Closed() {
 		return false
 	}
 	r.Discard()

@@ -12,6 +12,7 @@
 // (renewals.go, renew.go, suspects.go). Acknowledgements end leases, in batches (ack*.go, leases.go). broadcast.go
 // tells brokers which instance a request is from, and policy.go tells a client the settings of its consumer group.
 // assignments.go tracks the queues of a push consumer, and clients.go says how the stock clients differ.
+// supersede.go keeps messages from the pops that the proxy has given up.
 //
 // # Invariants
 //

@@ -2,6 +2,8 @@ package consume
 
 import (
 	"context"
+	"hash/maphash"
+	"sync/atomic"
 
 	"golang.org/x/sync/singleflight"
 
@@ -13,20 +15,23 @@ import (
 
 // Service serves the requests of consumers.
 type Service struct {
-	cluster   *brokers.Cluster
-	replies   *memory.Budget // the budget of the process; may be nil
-	queues    queueReader
-	listeners seenListeners
-	silent    silentGroups
+	cluster    *brokers.Cluster
+	replies    *memory.Budget // the budget of the process; may be nil
+	queues     queueReader
+	listeners  seenListeners
+	silent     silentGroups
+	seriesSeed maphash.Seed  // for protocol.FieldSeries
+	pops       atomic.Uint64 // for protocol.FieldSequence
 }
 
 // New returns the service of a proxy.
 func New(cluster *brokers.Cluster, replies *memory.Budget) *Service {
 	return &Service{
-		cluster:   cluster,
-		replies:   replies,
-		queues:    queueReader{routes: &cluster.Routes},
-		listeners: newSeenListeners(),
+		cluster:    cluster,
+		replies:    replies,
+		queues:     queueReader{routes: &cluster.Routes},
+		listeners:  newSeenListeners(),
+		seriesSeed: maphash.MakeSeed(),
 	}
 }
 

@@ -1,0 +1,59 @@
+package pop
+
+import (
+	"strconv"
+	"sync"
+
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+
+	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+// A proxy gives up a member that is frozen or cut off, and repeats its pops elsewhere. When that member returns, it
+// forwards the pops that it still has. Nobody waits for their answers, so their messages would stay invisible for a
+// whole lease. The proxy therefore numbers the pops of a push consumer, and only the latest one gets messages.
+
+// seriesMax bounds the series whose latest pop is remembered. The least recent one is forgotten.
+const seriesMax = 1 << 16
+
+// latestPops has the highest protocol.FieldSequence of each protocol.FieldSeries. It is safe for concurrent use.
+type latestPops struct {
+	mu       sync.Mutex
+	bySeries *simplelru.LRU[uint64, uint64]
+}
+
+func newLatestPops() *latestPops {
+	bySeries, _ := simplelru.NewLRU[uint64, uint64](seriesMax, nil)
+	return &latestPops{bySeries: bySeries}
+}
+
+// note records a pop, and reports whether a later one of its series has arrived.
+func (l *latestPops) note(ext protocol.Fields) (isSuperseded bool, err error) {
+	if _, isNumbered := ext.Get(protocol.FieldSeries); !isNumbered {
+		return false, nil
+	}
+	series, err := decodeNumber(ext, protocol.FieldSeries)
+	if err != nil {
+		return false, err
+	}
+	sequence, err := decodeNumber(ext, protocol.FieldSequence)
+	if err != nil {
+		return false, err
+	}
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	latest, _ := l.bySeries.Peek(series)
+	l.bySeries.Add(series, max(latest, sequence))
+	return sequence < latest, nil
+}
+
+func decodeNumber(ext protocol.Fields, key string) (uint64, error) {
+	text, _ := ext.Get(key)
+	n, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		return 0, rpc.Refuse(rpc.ErrBadParameter, "%s is %q, it has to be a number", key, rpc.Truncate(text))
+	}
+	return n, nil
+}

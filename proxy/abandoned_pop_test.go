@@ -1,0 +1,62 @@
+package proxy
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/raftmq/raftmq/proxy/internal/consume"
+)
+
+func TestAPopThatItsProxyHasGivenUpTakesNoMessage(t *testing.T) {
+	// Each case begins a receive, makes its proxy give up the pop, and returns a member that still has a proxy.
+	for name, abandon := range map[string]func(c *cluster, receive func(pb.MessagingServiceClient)) int{
+		"the leader returns after a cut": func(c *cluster, receive func(pb.MessagingServiceClient)) int {
+			receive(c.ownProxy(c.sim.Ctx))
+			old := c.leader()
+			c.net.Isolate(hostOf(old))
+			pass(8 * time.Second)
+			send(c.t, c.dial((old+1)%3), newMessage("T", "ends the receive"), pb.Code_OK)
+			pass(time.Second)
+
+			c.net.HealAll()
+			c.net.Cut(hostOf(old), "10.0.2.1") // it has yet to learn that the proxy has closed the connection
+			pass(3 * time.Second)
+			return c.leader()
+		},
+		"the proxy of a follower stops": func(c *cluster, receive func(pb.MessagingServiceClient)) int {
+			follower := (c.leader() + 1) % 3
+			receive(c.dial(follower))
+			c.members[follower].stopProxy()
+			pass(stopMax + time.Second)
+			return c.leader()
+		},
+	} {
+		for _, ordered := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s/ordered %v", name, ordered), func(t *testing.T) {
+				bubble(t, 3, func(t *testing.T, c *cluster) {
+					defer c.net.HealAll()
+					c.createGroup(ordered, 16, "T")
+					java := asStockClient(t, "JAVA", "5.2.2")
+					member := abandon(c, func(proxy pb.MessagingServiceClient) {
+						req := pushReceive(1)
+						req.LongPollingTimeout = durationpb.New(consume.PollMax)
+						_, err := proxy.ReceiveMessage(java, req)
+						c.sim.Must(err)
+						pass(time.Second)
+					})
+
+					(&team{cluster: c}).offer(1)
+					pass(time.Second)
+					got := c.receiveThrough(java, member, pushReceive(8))
+					if len(got) != 1 || string(got[0].Body) != "0" || got[0].SystemProperties.GetDeliveryAttempt() != 1 {
+						t.Errorf("the next receive gets %v", got)
+					}
+				})
+			})
+		}
+	}
+}

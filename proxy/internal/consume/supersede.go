@@ -1,0 +1,42 @@
+package consume
+
+import (
+	"context"
+	"hash/maphash"
+	"strconv"
+
+	"github.com/raftmq/raftmq/internal/topicattr"
+	"github.com/raftmq/raftmq/proxy/internal/brokers"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+// appendNumber adds the fields with which a request supersedes the earlier pops of its assignment.
+func (r *receive) appendNumber(ext protocol.Fields) protocol.Fields {
+	type source struct {
+		client, group string
+		assignment    assignment
+	}
+	p := r.consumer.service
+	series := maphash.Comparable(p.seriesSeed, source{r.consumer.ID, r.push.group, r.push.assignment})
+	return append(ext,
+		protocol.Field{Key: protocol.FieldSeries, Value: strconv.FormatUint(series, 10)},
+		protocol.Field{Key: protocol.FieldSequence, Value: strconv.FormatUint(p.pops.Add(1), 10)},
+	)
+}
+
+// supersedePop keeps messages from a pop whose answer a stopping proxy will not see. Closing the connection is not
+// enough if a follower has forwarded the pop. A notification takes no message itself.
+func (r *receive) supersedePop(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), brokers.PingTime)
+	defer cancel()
+	req := brokers.Command(protocol.CodeNotification, &protocol.NotificationHeader{
+		ConsumerGroup:  r.header.ConsumerGroup,
+		Topic:          r.header.Topic,
+		QueueID:        r.header.QueueID,
+		ExpressionType: r.header.ExpressionType,
+		Expression:     r.header.Expression,
+	}, nil)
+	req.Ext = append(req.Ext, floorField(topicattr.NoPriorityOrder)...) // a new consumer group must start where a pop would
+	req.Ext = r.appendNumber(req.Ext)
+	_, _ = r.consumer.Brokers.Invoke(ctx, r.broker, req) // after a failure, the pop's messages wait for their leases
+}
