@@ -227,6 +227,9 @@ func (p *promise) insist(g *simcluster.Group, request func() error) {
 		}
 		p.Pass(retryPause)
 		if isDiskFull(err) {
+			if full == 0 {
+				p.T.Logf("%s refuses a request at %s, keepUnread %v: %v", g.Name, began.Format(time.TimeOnly), p.keepUnread, err)
+			}
 			full += retryPause
 			p.longestPause = max(p.longestPause, full)
 		}
