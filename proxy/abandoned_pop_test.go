@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -17,13 +18,18 @@ func TestAPopThatItsProxyHasGivenUpTakesNoMessage(t *testing.T) {
 		"the leader returns after a cut": func(c *cluster, receive func(pb.MessagingServiceClient)) int {
 			receive(c.ownProxy(c.sim.Ctx))
 			old := c.leader()
-			c.net.Isolate(hostOf(old))
+			others := []string{hostOf((old + 1) % 3), hostOf((old + 2) % 3), "ns"}
+			for _, host := range others {
+				c.net.Cut(hostOf(old), host)
+			}
+			c.net.Cut(hostOf(old), "10.0.2.1") // so it does not learn that the proxy closes the connection
 			pass(8 * time.Second)
 			send(c.t, c.dial((old+1)%3), newMessage("T", "ends the receive"), pb.Code_OK)
 			pass(time.Second)
 
-			c.net.HealAll()
-			c.net.Cut(hostOf(old), "10.0.2.1") // it has yet to learn that the proxy has closed the connection
+			for _, host := range others {
+				c.net.Heal(hostOf(old), host)
+			}
 			pass(3 * time.Second)
 			return c.leader()
 		},
@@ -44,8 +50,9 @@ func TestAPopThatItsProxyHasGivenUpTakesNoMessage(t *testing.T) {
 					member := abandon(c, func(proxy pb.MessagingServiceClient) {
 						req := pushReceive(1)
 						req.LongPollingTimeout = durationpb.New(consume.PollMax)
-						_, err := proxy.ReceiveMessage(java, req)
+						stream, err := proxy.ReceiveMessage(java, req)
 						c.sim.Must(err)
+						go acknowledgeAnswer(java, proxy, req, stream)
 						pass(time.Second)
 					})
 
@@ -56,6 +63,20 @@ func TestAPopThatItsProxyHasGivenUpTakesNoMessage(t *testing.T) {
 						t.Errorf("the next receive gets %v", got)
 					}
 				})
+			})
+		}
+	}
+}
+
+// acknowledgeAnswer acknowledges the messages that req gets, if any.
+func acknowledgeAnswer(ctx context.Context, proxy pb.MessagingServiceClient, req *pb.ReceiveMessageRequest,
+	stream pb.MessagingService_ReceiveMessageClient) {
+	for element, err := stream.Recv(); err == nil; element, err = stream.Recv() {
+		if m := element.GetMessage().GetSystemProperties(); m != nil {
+			_, _ = proxy.AckMessage(ctx, &pb.AckMessageRequest{
+				Group:   req.Group,
+				Topic:   req.MessageQueue.Topic,
+				Entries: []*pb.AckMessageEntry{{MessageId: m.MessageId, ReceiptHandle: m.GetReceiptHandle()}},
 			})
 		}
 	}

@@ -23,6 +23,11 @@ var grpcMutants = []mutant{
 		pkg: "proxy", test: "TestAPushConsumerKeepsItsMessagesThroughAnotherMember",
 	},
 	{
+		name: "grpc-abandoned-pop", what: "a pop that its proxy has given up takes messages",
+		file: "broker/internal/pop/superseded.go", is: "return sequence < latest, nil", becomes: "return false, nil",
+		pkg: "proxy", test: "TestAPopThatItsProxyHasGivenUpTakesNoMessage",
+	},
+	{
 		name: "grpc-no-window", what: "one push consumer takes a whole backlog",
 		file: "proxy/internal/consume/window.go", is: "return listeners + finished", becomes: "return finishedMax",
 		pkg: "proxy", test: "TestNoJobWaitsLongBesideAnIdleListener",
