@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/internal/catalogserver"
 	"github.com/raftmq/raftmq/broker/state"
+	_ "github.com/raftmq/raftmq/internal/bubble"
 )
 
 // slowCatalog takes a second for each request. It refuses a request with another epoch or with the topic "invalid".
