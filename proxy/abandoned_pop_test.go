@@ -68,6 +68,25 @@ func TestAPopThatItsProxyHasGivenUpTakesNoMessage(t *testing.T) {
 	}
 }
 
+func TestAStoppingProxyCreatesNoConsumerGroup(t *testing.T) {
+	bubble(t, 1, func(t *testing.T, c *cluster) {
+		c.createGroup(false, 16, "T")
+		req := pushReceive(1)
+		req.LongPollingTimeout = durationpb.New(consume.PollMax)
+		_, err := c.dial(0).ReceiveMessage(asStockClient(t, "JAVA", "5.2.2"), req)
+		c.sim.Must(err)
+		pass(time.Second)
+
+		c.members[0].stopProxy()
+		pass(stopMax - time.Second)
+		c.sim.Must(c.admin.Admin().DeleteGroup(c.sim.Ctx, "", req.Group.Name, true))
+		pass(2 * time.Second)
+		if c.sim.Groups[0].Leader().Broker().State().Group(req.Group.Name) != nil {
+			t.Error("the deleted consumer group is back")
+		}
+	})
+}
+
 // acknowledgeAnswer acknowledges the messages that req gets, if any.
 func acknowledgeAnswer(ctx context.Context, proxy pb.MessagingServiceClient, req *pb.ReceiveMessageRequest,
 	stream pb.MessagingService_ReceiveMessageClient) {

@@ -153,7 +153,7 @@ func (p *Proxy) Run(ctx context.Context) error {
 	return err
 }
 
-// stop waits for the requests that are under way, for at most stopMax. It ends the telemetry streams, which would
+// stop waits for the requests under way, and cancels them after stopMax. It ends the telemetry streams, which would
 // otherwise stay open.
 func (p *Proxy) stop() {
 	close(p.cluster.Stopping)

@@ -151,6 +151,9 @@ func (h *handler) pollingInfo(r *rpc.Request) error {
 	if err := header.Decode(r.Ext); err != nil {
 		return err
 	}
+	if _, err := h.latest.note(r.Ext); err != nil { // a proxy that stops supersedes its pops this way
+		return err
+	}
 	t, err := h.readableTopic(header.Topic, header.QueueID)
 	if err != nil {
 		return err

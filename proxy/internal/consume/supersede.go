@@ -5,7 +5,6 @@ import (
 	"hash/maphash"
 	"strconv"
 
-	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/proxy/internal/brokers"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -25,18 +24,15 @@ func (r *receive) appendNumber(ext protocol.Fields) protocol.Fields {
 }
 
 // supersedePop keeps messages from a pop whose answer a stopping proxy will not see. Closing the connection is not
-// enough if a follower has forwarded the pop. A notification takes no message itself.
+// enough if a follower has forwarded the pop. POLLING_INFO has no other effect.
 func (r *receive) supersedePop(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), brokers.PingTime)
 	defer cancel()
-	req := brokers.Command(protocol.CodeNotification, &protocol.NotificationHeader{
-		ConsumerGroup:  r.header.ConsumerGroup,
-		Topic:          r.header.Topic,
-		QueueID:        r.header.QueueID,
-		ExpressionType: r.header.ExpressionType,
-		Expression:     r.header.Expression,
+	req := brokers.Command(protocol.CodePollingInfo, &protocol.PollingInfoHeader{
+		ConsumerGroup: r.header.ConsumerGroup,
+		Topic:         r.header.Topic,
+		QueueID:       r.header.QueueID,
 	}, nil)
-	req.Ext = append(req.Ext, floorField(topicattr.NoPriorityOrder)...) // a new consumer group must start where a pop would
 	req.Ext = r.appendNumber(req.Ext)
 	_, _ = r.consumer.Brokers.Invoke(ctx, r.broker, req) // after a failure, the pop's messages wait for their leases
 }
