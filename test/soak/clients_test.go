@@ -88,7 +88,10 @@ func (r *run) startDriver(name string) {
 	line := clients[name].command(r.site)
 	cmd := exec.CommandContext(r.t.Context(), line[0], line[1:]...)
 	cmd.Stderr = openLog(r.t, name)
-	cmd.Env = append(os.Environ(), "JAVA_OPTS=-Dtls.enable=true", "JDK_JAVA_OPTIONS=-Drocketmq.log.root="+filepath.Join(*out, name))
+	cmd.Env = append(os.Environ(),
+		"JAVA_OPTS=-Dtls.enable=true -Drmq.logback.configurationFile=rmq.client.logback.xml", // the client's usual log
+		"JDK_JAVA_OPTIONS=-Drocketmq.log.root="+filepath.Join(*out, name),
+	)
 	for _, prefix := range []string{"ROCKETMQ", "COMPAT_PUBLISHER", "COMPAT_SUBSCRIBER"} {
 		cmd.Env = append(cmd.Env, prefix+"_ACCESS_KEY="+user, prefix+"_SECRET_KEY="+password)
 	}
