@@ -130,7 +130,13 @@ func TestBurstOfOrdinaryMessagesLeavesRoomForDelayedOnes(t *testing.T) {
 			g.must(g.sendFiller(client.Message{DelayLevel: 5}))
 		}
 		g.run(2 * time.Second)
-		ordinary := g.sendUntilRefused(func(int) client.Message { return client.Message{} })
+		ordinary := 0
+		for ; ordinary < 2*smallDisk/fillerBytes; ordinary++ { // the delayed ones are carried forward, so the disk may never fill
+			if err := g.sendFiller(client.Message{}); err != nil {
+				g.refused(err, "disk full")
+				break
+			}
+		}
 		g.awaitDelivered(delayed + ordinary)
 	})
 }
