@@ -102,6 +102,11 @@ func TestSendsResumeBehindUnreadMessagesInLongIntervals(t *testing.T) {
 
 						c.Configure = present
 						c.restartAll()
+						for q := range p.kept {
+							if err := p.checkKept(q); err != nil {
+								c.T.Fatalf("before the change is complete: %v", err)
+							}
+						}
 						c.sendPause = 50 * time.Millisecond
 						c.fill(0)
 						for _, g := range c.Groups {
