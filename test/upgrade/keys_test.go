@@ -99,7 +99,7 @@ func TestKeysAndRecallHandlesPassBetweenReleases(t *testing.T) {
 }
 
 // The last release writes a large key index, the present one merges it, and the last one uses the merged files. It
-// rebuilds the index only if a crash has interrupted a merge.
+// also finishes a merge that a crash has interrupted.
 func TestAMergedKeyIndexSurvivesTheWayBack(t *testing.T) {
 	if *lastRelease {
 		t.Skip("-last-release: writes a key index of 700 MB")
@@ -161,7 +161,7 @@ func TestAMergedKeyIndexSurvivesTheWayBack(t *testing.T) {
 
 		restart(old.program, func() { harness.Must(s.t, os.Rename(source, before[0])) }) // as after a crash before the sources were removed
 		s.finds(b, "oldest", "newest")
-		if s.logged(rebuildsKeys) == 0 {
+		if slices.Contains(runs(), before[0]) {
 			t.Error("overlapping runs were used")
 		}
 	})
