@@ -168,6 +168,7 @@ func (a *admission) note(to raft.ServerID, level uint32) []byte {
 	defer a.mu.Unlock()
 	note.SetAside, note.Copies = a.setAside, a.needs.Copies
 	note.LongCopy = a.needs.LongCopy
+	note.KeepsUnread = a.needs.KeepsUnread
 	isNonVoter := len(a.voters) > 0 && !slices.Contains(a.voters, ServerID(to))
 	note.Dispensable = isNonVoter || slices.ContainsFunc(a.dispensable, func(v diskspace.Voter) bool { return v.ID == string(to) })
 	return note.Encode()
@@ -230,7 +231,12 @@ func (a *admission) update() (informed bool) {
 	}
 	limits[diskspace.Ordinary].remark = own.remark
 	a.proposer.setLimits(limits)
-	a.own.setNote(diskspace.Note{SetAside: a.setAside, Copies: a.needs.Copies, LongCopy: a.needs.LongCopy}, true)
+	a.own.setNote(diskspace.Note{
+		SetAside:    a.setAside,
+		Copies:      a.needs.Copies,
+		LongCopy:    a.needs.LongCopy,
+		KeepsUnread: a.needs.KeepsUnread,
+	}, true)
 
 	a.dispensable = nil
 	if a.commitsLocked(in) {

@@ -188,7 +188,7 @@ func (n *Node) DiskContents(neededFrom offset.Physical) (own diskspace.Contents,
 func (w *spaceWatch) describe() diskspace.Log {
 	log := w.store.log
 	note, _ := w.leaderNote()
-	l := diskspace.Log{SetAside: note.SetAside, LongCopy: note.LongCopy}
+	l := diskspace.Log{SetAside: note.SetAside, LongCopy: note.LongCopy, KeepsUnread: note.KeepsUnread}
 	keptFrom := log.SegmentStart(w.cutPoint())
 	l.Oldest, l.End, l.Preallocated = log.Extent()
 	l.First = min(max(note.First, l.Oldest), l.End)

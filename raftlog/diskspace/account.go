@@ -28,6 +28,7 @@ type Log struct {
 	Removable          int64 // bytes of the segments that the member is going to delete
 	SetAside           int64 // see Report.Room
 	LongCopy           int64 // see Needs
+	KeepsUnread        bool  // see Needs
 }
 
 // Share is the part of one log in the account of its disk.
@@ -118,6 +119,7 @@ func (s *Share) Measure(free func() (int64, error)) (r Report, err error) {
 		}
 		r.Promised += l.SetAside
 		r.LongCopy = max(r.LongCopy, l.LongCopy)
+		r.OthersMayDelete = r.OthersMayDelete || !l.KeepsUnread
 		r.OtherLogs = append(r.OtherLogs, int64(l.End-l.First))
 	}
 	slices.Sort(r.OtherLogs)

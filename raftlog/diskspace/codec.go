@@ -21,11 +21,13 @@ type Note struct {
 	Dispensable bool            // the group commits without this follower
 	Copies      int64           // the part of SetAside without which the disk counts as full; see Needs
 	LongCopy    int64           // see Needs
+	KeepsUnread bool            // see Needs
 }
 
 // Encode returns the bytes of n.
 func (n Note) Encode() []byte {
-	return appendFields(nil, int64(n.Retained), int64(n.First), n.SetAside, number(n.Dispensable), n.Copies, n.LongCopy)
+	return appendFields(nil, int64(n.Retained), int64(n.First), n.SetAside, number(n.Dispensable), n.Copies, n.LongCopy,
+		number(n.KeepsUnread))
 }
 
 // DecodeNote is the inverse of Note.Encode. ok is false if b is too short.
@@ -41,6 +43,7 @@ func DecodeNote(b []byte) (n Note, ok bool) {
 		Dispensable: f[3] != 0,
 		Copies:      optional(f, 4),
 		LongCopy:    optional(f, 5),
+		KeepsUnread: optional(f, 6) != 0,
 	}, true
 }
 
@@ -49,7 +52,7 @@ func (r Report) Encode() []byte {
 	others := r.OtherLogs[:min(len(r.OtherLogs), otherLogsMax)]
 	b := appendFields(nil, int64(r.Oldest), int64(r.First), int64(r.End), r.Preallocated, r.Free, r.Freeing, r.Promised, r.Reserve,
 		number(r.Full), r.SinceFull, int64(len(others)))
-	return appendFields(appendFields(b, others...), r.LargestSegment, r.LongCopy)
+	return appendFields(appendFields(b, others...), r.LargestSegment, r.LongCopy, number(r.OthersMayDelete))
 }
 
 // DecodeReport is the inverse of Report.Encode. ok is false if b is too short.
@@ -60,19 +63,20 @@ func DecodeReport(b []byte) (r Report, ok bool) {
 		return Report{}, false
 	}
 	return Report{
-		Oldest:         offset.Physical(f[0]),
-		First:          offset.Physical(f[1]),
-		End:            offset.Physical(f[2]),
-		Preallocated:   f[3],
-		Free:           f[4],
-		Freeing:        f[5],
-		Promised:       f[6],
-		Reserve:        f[7],
-		Full:           f[8] != 0,
-		SinceFull:      f[9],
-		OtherLogs:      f[fixed : fixed+f[fixed-1]],
-		LargestSegment: optional(f, fixed+int(f[fixed-1])),
-		LongCopy:       optional(f, fixed+int(f[fixed-1])+1),
+		Oldest:          offset.Physical(f[0]),
+		First:           offset.Physical(f[1]),
+		End:             offset.Physical(f[2]),
+		Preallocated:    f[3],
+		Free:            f[4],
+		Freeing:         f[5],
+		Promised:        f[6],
+		Reserve:         f[7],
+		Full:            f[8] != 0,
+		SinceFull:       f[9],
+		OtherLogs:       f[fixed : fixed+f[fixed-1]],
+		LargestSegment:  optional(f, fixed+int(f[fixed-1])),
+		LongCopy:        optional(f, fixed+int(f[fixed-1])+1),
+		OthersMayDelete: optional(f, fixed+int(f[fixed-1])+2) != 0,
 	}, true
 }
 

@@ -105,7 +105,7 @@ func TestRemovedLogCountsUntilItIsFree(t *testing.T) {
 }
 
 func TestCodec(t *testing.T) {
-	report, note := Report{1, 2, 3, 4, 5, 6, 7, 8, true, 9, []int64{11, 10}, 12, 13}, Note{1, 2, 3, true, 4, 5}
+	report, note := Report{1, 2, 3, 4, 5, 6, 7, 8, true, 9, []int64{11, 10}, 12, 13, true}, Note{1, 2, 3, true, 4, 5, true}
 	laterField := make([]byte, 8)
 	if got, _ := DecodeReport(append(report.Encode(), laterField...)); !reflect.DeepEqual(got, report) {
 		t.Errorf("%+v", got)
@@ -117,7 +117,7 @@ func TestCodec(t *testing.T) {
 	if got, ok := DecodeReport(released); !ok || got.LargestSegment != 0 {
 		t.Errorf("%+v, %v", got, ok)
 	}
-	if got, _ := DecodeNote(note.Encode()[:4*8]); got != (Note{1, 2, 3, true, 0, 0}) {
+	if got, _ := DecodeNote(note.Encode()[:4*8]); got != (Note{1, 2, 3, true, 0, 0, false}) {
 		t.Errorf("%+v", got)
 	}
 	for n := range released {

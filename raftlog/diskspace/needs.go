@@ -13,6 +13,8 @@ type Needs struct {
 	// LongCopy is the size of a copy that needs more than this group sets aside. The leaders of the other groups on the
 	// members' disks learn it through Report.LongCopy.
 	LongCopy int64
+	// KeepsUnread says that this group gives up no unread data for disk space, see Report.OthersMayDelete.
+	KeepsUnread bool
 }
 
 // Total returns the sum of the needs.

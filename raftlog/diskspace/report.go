@@ -48,8 +48,9 @@ type Report struct {
 
 	OtherLogs []int64 // the sizes of the other logs on the disk, largest first
 
-	LargestSegment int64 // 0 if the member does not report it
-	LongCopy       int64 // the largest Needs.LongCopy of the other groups on the disk
+	LargestSegment  int64 // 0 if the member does not report it
+	LongCopy        int64 // the largest Needs.LongCopy of the other groups on the disk
+	OthersMayDelete bool  // another group on the disk has not announced Needs.KeepsUnread
 }
 
 // Logs returns the number of logs on the disk.

@@ -87,7 +87,7 @@ func TestSendsResumeBehindUnreadMessagesInLongIntervals(t *testing.T) {
 		"a switch to refuse":   func(o *broker.Options) { o.KeepUnread = false },
 	} {
 		for _, layout := range sharedDisks {
-			for _, backlog := range []int{0, diskBytes * 2 / 3}[:min(layout.groups, 2)] { // a single log would have no room left
+			for _, backlog := range []int{0, 31 * mib, 32 * mib}[:layout.groups] { // a single log would have no room left
 				t.Run(fmt.Sprintf("%s/%+v/%d MiB before", name, layout, backlog/mib), func(t *testing.T) {
 					simulate(t, simcluster.Options{Layout: simcluster.Shared(layout.groups, layout.nodes)}, func(c *cluster) {
 						c.freeMin = 2 * reserve
@@ -136,6 +136,42 @@ func TestLongCopiesRefuseNoSendWhileConsumersKeepUp(t *testing.T) {
 		p.traffic(diskBytes)
 		if p.longestPause > 0 {
 			c.T.Errorf("sends were refused for %v", p.longestPause)
+		}
+	})
+}
+
+// A rolling change of store.when_full may stop for any time, with leaders of both kinds on each disk.
+func TestEarlyLongCopiesWaitUntilNoLeaderDeletes(t *testing.T) {
+	const diskBytes = 48 * mib
+	simulate(t, simcluster.Options{Layout: simcluster.Shared(3, 3)}, func(c *cluster) {
+		c.keepUnread = false
+		c.freeMin = 2 * reserve
+		c.setInterval(diskBytes)
+		p := c.startPromise(diskBytes)
+		p.sendUnread(diskBytes / 5)
+		for _, g := range c.Groups {
+			c.sendSlowly(g, 31*mib/len(c.Groups))
+		}
+
+		logEnd := func() int64 { return int64(c.Groups[0].Leader().Broker().Status().Raft.NextPosition) }
+		before := logEnd()
+
+		c.keepUnread = true
+		c.Nodes[0].Restart()
+		c.Pass(time.Second)
+		c.Groups[0].TransferLeadership(c.Groups[0].Members[0])
+		c.Pass(time.Minute)
+		if copied := logEnd() - before; copied > mib {
+			c.T.Errorf("%d bytes were copied beside leaders that delete", copied)
+		}
+
+		c.Reload()
+		c.Pass(time.Minute)
+		if copied := logEnd() - before; copied < mib {
+			c.T.Errorf("only %d bytes were copied after the change", copied)
+		}
+		for q := range p.kept {
+			c.Must(p.checkKept(q))
 		}
 	})
 }

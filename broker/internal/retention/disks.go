@@ -18,6 +18,8 @@ type disk struct {
 	promised  int64   // what the other broker groups have set aside
 	longCopy  int64   // the largest claim of another broker group, see takeTurn
 	otherLogs []int64 // the log sizes of the other broker groups on the disk, largest first
+
+	othersMayDelete bool // a shortage may cost another broker group its unread messages
 }
 
 // disksOf returns the disks of all voters that report one. The first is the fullest that a commit needs.
@@ -29,12 +31,13 @@ func disksOf(g diskspace.Group) (all []disk) {
 	needed, others := g.Split(diskspace.Outlook)
 	for i, v := range append(needed, others...) {
 		all = append(all, disk{
-			needed:    i < len(needed),
-			free:      diskspace.Outlook(v.Report) + v.Reserve,
-			reserve:   v.Reserve,
-			promised:  v.Promised,
-			longCopy:  v.LongCopy,
-			otherLogs: v.OtherLogs,
+			needed:          i < len(needed),
+			free:            diskspace.Outlook(v.Report) + v.Reserve,
+			reserve:         v.Reserve,
+			promised:        v.Promised,
+			longCopy:        v.LongCopy,
+			otherLogs:       v.OtherLogs,
+			othersMayDelete: v.OthersMayDelete,
 		})
 	}
 	return all

@@ -112,11 +112,12 @@ func (t *Cleaner) measureFront(l Limits, v *LogView, disks diskspace.Group, full
 	}
 	copies := max(fixed, t.count.bytes)
 	t.needs = diskspace.Needs{
-		Copies:     copies,
-		Consumers:  max(2*fixed-copies, 0),
-		Compaction: t.allowance.total(),
-		Redundancy: l.keepUnread,
-		LongCopy:   t.long.claim,
+		Copies:      copies,
+		Consumers:   max(2*fixed-copies, 0),
+		Compaction:  t.allowance.total(),
+		Redundancy:  l.keepUnread,
+		LongCopy:    t.long.claim,
+		KeepsUnread: l.keepUnread,
 	}
 	t.node.SetAside(t.needs)
 	if isTight {

@@ -12,7 +12,8 @@ import (
 // which a log sets aside (see fixedFront). A copy that needs more than that room to free a segment is a long copy.
 //
 //  1. Long copies begin as soon as a disk is short of space, whether or not they free any. Their messages then lie in
-//     short intervals before the room is gone.
+//     short intervals before the room is gone. This waits until all logs of the disks keep their unread messages,
+//     because a leader that still has "delete" would give up its own for the room that the copies take.
 //  2. The logs of a disk make long copies in turn, unless it has room for all at once. Their leaders may be on
 //     different nodes, so a leader first announces a claim (diskspace.Needs.LongCopy). If several do that together, all
 //     but the largest claim are withdrawn.
@@ -52,10 +53,21 @@ func (t *Cleaner) needsLongCopy(l Limits, v *LogView) bool {
 	if v.first >= t.long.shortFrom || min(front, t.allowance.longFront) <= t.ownRoom() {
 		return false
 	}
+	if slices.ContainsFunc(v.disks, func(d disk) bool { return d.othersMayDelete }) {
+		return false
+	}
 	end, _ := v.OldestInterval()
-	_, ok, _ := t.unreadBytes(l, end.End)
-	return ok
+	if _, ok, _ := t.unreadBytes(l, end.End); !ok {
+		return false
+	}
+
+	// Copies that stopped halfway would keep the room of the smaller ones that suffice once a backlog has been read.
+	size, err := t.bytesToFreeSegment(l, v)
+	return err == nil && t.headroom.Allows(t.front.Begin, int(withSnapshots(size)))
 }
+
+// withSnapshots returns the room for copies of size bytes and for the snapshots that are taken among them.
+func withSnapshots(size int64) int64 { return size + size/snapshotsPerInterval }
 
 // otherClaim returns the largest claim of another log on any voter's disk.
 func (v *LogView) otherClaim() (bytes int64) {
@@ -88,8 +100,8 @@ func (t *Cleaner) takeTurn(l Limits, v *LogView, size int64) bool {
 	if c.claim == 0 {
 		c.claimedAt = time.Now()
 	}
-	if c.claim < size {
-		c.claim = size + rand.Int64N(claimJitter)
+	if room := withSnapshots(size); c.claim < room {
+		c.claim = room + rand.Int64N(claimJitter)
 		_, _ = t.view() // announces the claim; the next round logs an error
 	}
 	return !isShared || (other == 0 && time.Since(c.claimedAt) >= claimTime)
