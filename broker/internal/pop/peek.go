@@ -151,9 +151,6 @@ func (h *handler) pollingInfo(r *rpc.Request) error {
 	if err := header.Decode(r.Ext); err != nil {
 		return err
 	}
-	if _, err := h.latest.note(r.Ext); err != nil { // a proxy that stops supersedes its pops this way
-		return err
-	}
 	t, err := h.readableTopic(header.Topic, header.QueueID)
 	if err != nil {
 		return err
@@ -163,7 +160,12 @@ func (h *handler) pollingInfo(r *rpc.Request) error {
 		return rpc.Refuse(rpc.ErrNoGroup, "%s", protocol.RemarkNoSubscriptionGroup(header.ConsumerGroup))
 	}
 
-	wq := h.polls.waitQueueOf(groupTopic{g.Name, t.Name})
+	of := groupTopic{g.Name, t.Name}
+	if _, err := h.latest.note(of, r.Ext); err != nil { // a proxy that stops supersedes its pops this way
+		return err
+	}
+
+	wq := h.polls.waitQueueOf(of)
 	if wq == nil {
 		return raftlog.ErrNotLeader
 	}

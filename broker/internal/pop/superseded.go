@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 
+	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -17,23 +18,29 @@ import (
 // seriesMax bounds the series whose latest pop is remembered. The least recent one is forgotten.
 const seriesMax = 1 << 16
 
+// popSeries includes the names whose rights were checked, so that nobody supersedes the pops of another user.
+type popSeries struct {
+	groupTopic
+	number uint64
+}
+
 // latestPops has the highest protocol.FieldSequence of each protocol.FieldSeries. It is safe for concurrent use.
 type latestPops struct {
 	mu       sync.Mutex
-	bySeries *simplelru.LRU[uint64, uint64]
+	bySeries *simplelru.LRU[popSeries, uint64]
 }
 
 func newLatestPops() *latestPops {
-	bySeries, _ := simplelru.NewLRU[uint64, uint64](seriesMax, nil)
+	bySeries, _ := simplelru.NewLRU[popSeries, uint64](seriesMax, nil)
 	return &latestPops{bySeries: bySeries}
 }
 
 // note records a pop, and reports whether a later one of its series has arrived.
-func (l *latestPops) note(ext protocol.Fields) (isSuperseded bool, err error) {
+func (l *latestPops) note(of groupTopic, ext protocol.Fields) (isSuperseded bool, err error) {
 	if _, isNumbered := ext.Get(protocol.FieldSeries); !isNumbered {
 		return false, nil
 	}
-	series, err := decodeNumber(ext, protocol.FieldSeries)
+	number, err := decodeNumber(ext, protocol.FieldSeries)
 	if err != nil {
 		return false, err
 	}
@@ -42,11 +49,21 @@ func (l *latestPops) note(ext protocol.Fields) (isSuperseded bool, err error) {
 		return false, err
 	}
 
+	series := popSeries{of, number}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	latest, _ := l.bySeries.Peek(series)
 	l.bySeries.Add(series, max(latest, sequence))
 	return sequence < latest, nil
+}
+
+// pollingInfoNeeds requires the right to consume of a POLLING_INFO that supersedes pops.
+func pollingInfoNeeds(r *rpc.Request, need rpc.Require) {
+	may := access.Get | access.Sub
+	if _, isNumbered := r.Ext.Get(protocol.FieldSeries); isNumbered {
+		may = access.Sub
+	}
+	rpc.OnTopicAndGroup(may)(r, need)
 }
 
 func decodeNumber(ext protocol.Fields, key string) (uint64, error) {
