@@ -12,6 +12,9 @@ import (
 // batchesMax is how many requests with topic updates a broker group has under way.
 const batchesMax = 4
 
+// errUnanswered is the outcome of an update whose batch has ended without an answer.
+var errUnanswered = &catalogserver.Error{Failure: catalogserver.Unavailable, Remark: "the request to the catalog has failed"}
+
 // batcher sends topic updates that have to wait in one request. The catalog commits its requests one at a time, so
 // hundreds of concurrent ones would outlast their deadlines.
 type batcher struct {
@@ -45,7 +48,7 @@ func (b *batcher) send(ctx context.Context, req *catalogserver.Request) (*catalo
 		return b.request(ctx, req)
 	}
 
-	u := &topicUpdate{req: req, done: make(chan struct{})}
+	u := &topicUpdate{req: req, done: make(chan struct{}), err: errUnanswered}
 	b.mu.Lock()
 	b.waiting = append(b.waiting, u)
 	b.mu.Unlock()
@@ -67,9 +70,17 @@ func (b *batcher) send(ctx context.Context, req *catalogserver.Request) (*catalo
 // sendBatch sends an update with others that wait, unless a batch has it already. It frees the caller's slot.
 func (b *batcher) sendBatch(ctx context.Context, first *topicUpdate) {
 	defer func() { <-b.slots }()
-	if b.withdraw(first) {
-		b.write(ctx, b.fill(first))
+	if !b.withdraw(first) {
+		return
 	}
+
+	batch := b.fill(first)
+	defer func() { // also after a panic, which the server survives
+		for _, u := range batch {
+			close(u.done)
+		}
+	}()
+	b.write(ctx, batch)
 }
 
 // write gives each update its outcome. The catalog refuses a request as a whole, so a refused batch is sent in halves.
@@ -90,7 +101,6 @@ func (b *batcher) write(ctx context.Context, batch []*topicUpdate) {
 	}
 	for _, u := range batch {
 		u.resp, u.err = resp, err
-		close(u.done)
 	}
 }
 

@@ -90,3 +90,26 @@ func TestEachUpdateOfABatchGetsItsOwnOutcome(t *testing.T) {
 		})
 	}
 }
+
+func TestPanicEndsEveryUpdateOfItsBatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := batcher{
+			request: func(context.Context, *catalogserver.Request) (*catalogserver.Response, error) { panic("a bug") },
+			slots:   make(chan struct{}, 1),
+		}
+		b.slots <- struct{}{}
+
+		var all sync.WaitGroup
+		for _, topic := range []string{"a", "b", "c"} {
+			all.Go(func() {
+				defer func() { _ = recover() }()
+				if _, err := b.send(t.Context(), (&Change{Topics: []state.Topic{{Name: topic}}}).request("g")); err == nil {
+					t.Errorf("the update of %s has succeeded", topic)
+				}
+			})
+		}
+		synctest.Wait()
+		<-b.slots
+		all.Wait()
+	})
+}
