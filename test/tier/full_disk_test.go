@@ -141,6 +141,14 @@ func TestBurstOfOrdinaryMessagesLeavesRoomForDelayedOnes(t *testing.T) {
 	})
 }
 
+func TestDelayedMessagesLeaveADiskThatAMixedBurstHasFilled(t *testing.T) {
+	simulateSmallDisk(t, false, func(g *group) {
+		g.awaitDelivered(g.sendUntilRefused(func(n int) client.Message {
+			return client.Message{DelayLevel: 5 * (n % 2)}
+		}))
+	})
+}
+
 // The copy of a very small message takes much more disk space than its stored size.
 func TestSmallPendingMessagesLeaveAFullDisk(t *testing.T) {
 	race.SkipLong(t)
