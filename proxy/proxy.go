@@ -160,4 +160,5 @@ func (p *Proxy) stop() {
 	hurry := time.AfterFunc(stopMax, p.server.Stop)
 	defer hurry.Stop()
 	p.server.GracefulStop()
+	p.consumers.Drain()
 }

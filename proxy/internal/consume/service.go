@@ -3,6 +3,7 @@ package consume
 import (
 	"context"
 	"hash/maphash"
+	"sync"
 	"sync/atomic"
 
 	"golang.org/x/sync/singleflight"
@@ -15,13 +16,14 @@ import (
 
 // Service serves the requests of consumers.
 type Service struct {
-	cluster    *brokers.Cluster
-	replies    *memory.Budget // the budget of the process; may be nil
-	queues     queueReader
-	listeners  seenListeners
-	silent     silentGroups
-	seriesSeed maphash.Seed  // for protocol.FieldSeries
-	pops       atomic.Uint64 // for protocol.FieldSequence
+	cluster     *brokers.Cluster
+	replies     *memory.Budget // the budget of the process; may be nil
+	queues      queueReader
+	listeners   seenListeners
+	silent      silentGroups
+	seriesSeed  maphash.Seed   // for protocol.FieldSeries
+	pops        atomic.Uint64  // for protocol.FieldSequence
+	superseding sync.WaitGroup // see supersedePop
 }
 
 // New returns the service of a proxy.

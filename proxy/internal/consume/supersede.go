@@ -36,3 +36,7 @@ func (r *receive) supersedePop(ctx context.Context) {
 	req.Ext = r.appendNumber(req.Ext)
 	_, _ = r.consumer.Brokers.Invoke(ctx, r.broker, req) // after a failure, the pop's messages wait for their leases
 }
+
+// Drain waits until the pops of all cancelled receives are superseded. Call it after the last receive has returned. A
+// receive does not wait for that itself, because gRPC holds a lock while it waits for its handlers.
+func (p *Service) Drain() { p.superseding.Wait() }
