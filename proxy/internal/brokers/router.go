@@ -126,13 +126,18 @@ func (rt *Router) BrokersOf(ctx context.Context, topics []string) []string {
 	return slices.Sorted(maps.Keys(brokers))
 }
 
-// Readable returns the broker groups from which a topic can be read, at least one. The named one comes first if it is
-// among them: clients make names up when theirs has gone.
-func (rt *Router) Readable(ctx context.Context, topic, named string) ([]string, error) {
+// Readable returns the broker groups from which a topic can be read, at least one.
+func (rt *Router) Readable(ctx context.Context, topic string) ([]string, error) {
 	route, err := rt.Route(ctx, topic)
 	if err != nil {
 		return nil, err
 	}
+	return ReadableIn(route, "")
+}
+
+// ReadableIn is Readable for a given route. The named broker group comes first if it is readable: clients make names up
+// when theirs has gone.
+func ReadableIn(route *client.Route, named string) ([]string, error) {
 	var brokers []string
 	for i := range route.Brokers {
 		if b := &route.Brokers[i]; b.Perm&protocol.PermRead != 0 && b.ReadQueues > 0 {
@@ -140,7 +145,7 @@ func (rt *Router) Readable(ctx context.Context, topic, named string) ([]string, 
 		}
 	}
 	if len(brokers) == 0 {
-		return nil, convert.Refuse(pb.Code_FORBIDDEN, "topic %s has no readable queue", topic)
+		return nil, convert.Refuse(pb.Code_FORBIDDEN, "topic %s has no readable queue", route.Topic)
 	}
 	first := max(slices.Index(brokers, named), 0)
 	return slices.Concat(brokers[first:], brokers[:first]), nil

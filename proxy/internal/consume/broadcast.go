@@ -62,7 +62,7 @@ func (in *instance) recall(ctx context.Context, group, topic string) {
 	join.isRecalled = true
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), brokers.SettingsTime)
 	defer cancel()
-	names, _ := s.Cluster.Routes.Readable(ctx, topic, "") // its receives report the error
+	names, _ := s.Cluster.Routes.Readable(ctx, topic) // its receives report the error
 	var all sync.WaitGroup
 	for _, broker := range names {
 		all.Go(func() { in.recallFrom(ctx, broker, group, topic) })
@@ -134,7 +134,7 @@ func (in *instance) join(ctx context.Context, group string) {
 	var all sync.WaitGroup
 	for _, subscription := range s.Registration.Subscriptions() {
 		in.recall(ctx, group, subscription.Topic)
-		names, _ := s.Cluster.Routes.Readable(ctx, subscription.Topic, "") // its receives report the error
+		names, _ := s.Cluster.Routes.Readable(ctx, subscription.Topic) // its receives report the error
 		for _, broker := range names {
 			req := brokers.Command(protocol.CodeNotification,
 				&protocol.NotificationHeader{ConsumerGroup: group, Topic: subscription.Topic, QueueID: protocol.AnyQueue}, nil)

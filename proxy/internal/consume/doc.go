@@ -13,6 +13,7 @@
 // tells brokers which instance a request is from, and policy.go tells a client the settings of its consumer group.
 // assignments.go tracks the queues of a push consumer, and clients.go says how the stock clients differ.
 // supersede.go keeps messages from the pops that the proxy has given up.
+// assigned_route.go keeps a push consumer's assignments while a NameServer lacks broker groups.
 //
 // # Invariants
 //

@@ -63,8 +63,15 @@ func newReceive(ctx context.Context, req *pb.ReceiveMessageRequest) (*receive, e
 		return nil, err
 	}
 
+	route, err := r.consumer.Cluster.Routes.Route(ctx, r.topic.Name)
+	if err != nil {
+		return nil, err
+	}
+	if req.AutoRenew {
+		route = r.consumer.AssignedRoute(ctx, req.Group.Name, route)
+	}
 	named := req.MessageQueue.GetBroker().GetName()
-	names, err := r.consumer.Cluster.Routes.Readable(ctx, r.topic.Name, named)
+	names, err := brokers.ReadableIn(route, named)
 	if err != nil {
 		return nil, err
 	}

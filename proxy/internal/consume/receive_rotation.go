@@ -134,7 +134,7 @@ func (o *rotation) watched(t *rotatedTopic, hasMessage bool) {
 func (r *receive) watch(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, watchPause)
 	defer cancel()
-	brokers, _ := r.consumer.Cluster.Routes.Readable(ctx, r.header.Topic, "") // the topic's own receives report errors
+	brokers, _ := r.consumer.Cluster.Routes.Readable(ctx, r.header.Topic) // the topic's own receives report errors
 	answers := make(chan bool, len(brokers))
 	for _, broker := range brokers {
 		one := *r
