@@ -166,12 +166,19 @@ func (a *admission) note(to raft.ServerID, level uint32) []byte {
 	note, _ := a.own.leaderNote()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	note.SetAside, note.Copies = a.setAside, a.needs.Copies
-	note.LongCopy = a.needs.LongCopy
-	note.KeepsUnread = a.needs.KeepsUnread
+	note = a.withNeedsLocked(note)
 	isNonVoter := len(a.voters) > 0 && !slices.Contains(a.voters, ServerID(to))
 	note.Dispensable = isNonVoter || slices.ContainsFunc(a.dispensable, func(v diskspace.Voter) bool { return v.ID == string(to) })
 	return note.Encode()
+}
+
+// withNeedsLocked returns note with what this group asks of the other groups on a disk.
+func (a *admission) withNeedsLocked(note diskspace.Note) diskspace.Note {
+	note.SetAside = a.setAside
+	note.Copies = a.needs.Copies
+	note.LongCopy = a.needs.LongCopy
+	note.KeepsUnread = a.needs.KeepsUnread
+	return note
 }
 
 // reported takes the report from the response to a heartbeat of the given term.
@@ -231,12 +238,7 @@ func (a *admission) update() (informed bool) {
 	}
 	limits[diskspace.Ordinary].remark = own.remark
 	a.proposer.setLimits(limits)
-	a.own.setNote(diskspace.Note{
-		SetAside:    a.setAside,
-		Copies:      a.needs.Copies,
-		LongCopy:    a.needs.LongCopy,
-		KeepsUnread: a.needs.KeepsUnread,
-	}, true)
+	a.own.setNote(a.withNeedsLocked(diskspace.Note{}), true)
 
 	a.dispensable = nil
 	if a.commitsLocked(in) {
