@@ -140,6 +140,34 @@ func TestLongCopiesRefuseNoSendWhileConsumersKeepUp(t *testing.T) {
 	})
 }
 
+// The backlogs leave room for a long copy, but not always beside the room for sends.
+func TestEarlyLongCopiesRefuseNoSend(t *testing.T) {
+	const diskBytes = 48 * mib
+	for _, groups := range []int{1, 3} {
+		for _, backlog := range []int{30 * mib, 36 * mib, 38 * mib} {
+			t.Run(fmt.Sprintf("%d groups/%d MiB", groups, backlog/mib), func(t *testing.T) {
+				simulate(t, simcluster.Options{Layout: simcluster.Shared(groups, 1)}, func(c *cluster) {
+					c.keepUnread = false
+					c.freeMin = 2 * reserve
+					c.setInterval(diskBytes)
+					c.start(diskBytes / mib)
+					for _, g := range c.Groups {
+						c.sendSlowly(g, backlog/groups)
+					}
+
+					c.keepUnread = true
+					c.Reload()
+					for i := range 200 {
+						_, err := c.producer.SendTo(c.Ctx, queueOf(c.Groups[i%groups]), &client.Message{Topic: topic, Body: []byte("x")})
+						c.Must(err)
+						c.Pass(time.Second / 10)
+					}
+				})
+			})
+		}
+	}
+}
+
 // A rolling change of store.when_full may stop for any time, with leaders of both kinds on each disk.
 func TestEarlyLongCopiesWaitUntilNoLeaderDeletes(t *testing.T) {
 	const diskBytes = 48 * mib

@@ -128,7 +128,7 @@ func (t *Cleaner) measureFront(l Limits, v *LogView, disks diskspace.Group, full
 	uncounted := max(int64(end-max(t.count.end, v.first))+t.count.bytes-copies, 0)
 	spare := (tightest.Preallocated + (room-copies)/tightest.Logs() - uncounted) / 2
 	if claim := max(t.long.claim, tightest.LongCopy); claim > 0 {
-		spare = min(spare, (tightest.Free-tightest.Reserve/2-claim)/tightest.Logs())
+		spare = min(spare, (tightest.Free+tightest.Freeing-tightest.Reserve/2-claim)/tightest.Logs())
 	}
 	recheck := spare / 2
 	if fixed > 0 { // ingest.Writer ends intervals only for the other kinds of messages

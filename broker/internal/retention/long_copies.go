@@ -13,7 +13,8 @@ import (
 //
 //  1. Long copies begin as soon as a disk is short of space, whether or not they free any. Their messages then lie in
 //     short intervals before the room is gone. This waits until all logs of the disks keep their unread messages,
-//     because a leader that still has "delete" would give up its own for the room that the copies take.
+//     because a leader that still has "delete" would give up its own for the room that the copies take. Such early
+//     copies are a precaution, so they do not begin if sends would be refused for them.
 //  2. The logs of a disk make long copies in turn, unless it has room for all at once. Their leaders may be on
 //     different nodes, so a leader first announces a claim (diskspace.Needs.LongCopy). If several do that together, all
 //     but the largest claim are withdrawn.
@@ -47,8 +48,8 @@ func (l Limits) longestInterval(v *LogView) offset.Physical {
 // ownRoom returns what this log sets aside for emptying its front.
 func (t *Cleaner) ownRoom() int64 { return t.needs.Copies + t.needs.Consumers }
 
-// needsLongCopy reports whether rule 1 applies. It does for at most one pass over the log in a term.
-func (t *Cleaner) needsLongCopy(l Limits, v *LogView) bool {
+// mayCopyEarly reports whether rule 1 applies. It does for at most one pass over the log in a term.
+func (t *Cleaner) mayCopyEarly(l Limits, v *LogView) bool {
 	front := int64(v.segmentEnd - t.front.Begin + l.longestInterval(v))
 	if v.first >= t.long.shortFrom || min(front, t.allowance.longFront) <= t.ownRoom() {
 		return false
@@ -63,7 +64,23 @@ func (t *Cleaner) needsLongCopy(l Limits, v *LogView) bool {
 
 	// Copies that stopped halfway would keep the room of the smaller ones that suffice once a backlog has been read.
 	size, err := t.bytesToFreeSegment(l, v)
-	return err == nil && t.headroom.Allows(t.front.Begin, int(withSnapshots(size)))
+	size = withSnapshots(size)
+	isHarmless := t.long.claim > 0 || v.sendsRefused || v.hasRoomBesideSends(size)
+	return err == nil && isHarmless && t.headroom.Allows(t.front.Begin, int(size))
+}
+
+// hasRoomBesideSends reports whether sends go on during a copy of size bytes. Other logs need that room twice, because
+// they leave the whole claim free until the copy has ended.
+func (v *LogView) hasRoomBesideSends(size int64) bool {
+	if len(v.disks[0].otherLogs) > 0 {
+		size *= 2
+	}
+	return v.roomForSends() >= size
+}
+
+// roomForSends returns the free space that is neither reserved nor set aside.
+func (v *LogView) roomForSends() int64 {
+	return v.disks[0].free - v.disks[0].reserve - v.headroomBytes
 }
 
 // withSnapshots returns the room for copies of size bytes and for the snapshots that are taken among them.
@@ -79,8 +96,7 @@ func (v *LogView) otherClaim() (bytes int64) {
 
 // hasRoomForAllLogs reports whether each log of a disk could copy size bytes without touching what is set aside.
 func (v *LogView) hasRoomForAllLogs(size int64) bool {
-	d := v.disks[0]
-	return d.free-d.reserve-v.headroomBytes >= size*int64(1+len(d.otherLogs))
+	return v.roomForSends() >= size*int64(1+len(v.disks[0].otherLogs))
 }
 
 // takeTurn reports whether the copies that free the oldest segment may begin, which take size bytes. Otherwise it may
