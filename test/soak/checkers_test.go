@@ -94,6 +94,21 @@ func TestHealingNeedsANewMessageInEveryStream(t *testing.T) {
 	})
 }
 
+func TestEveryStreamNeedsARetryAndFewDuplicates(t *testing.T) {
+	tell(t, func(t *testing.T, s story) {
+		for _, k := range kinds {
+			expect(t, s.judgeRedeliveries(), "no listener of c-"+k.name)
+			d := s.send(k, 0)
+			s.deliver(time.Minute, failing(d), d)
+		}
+		expect(t, s.judgeRedeliveries(), "")
+
+		d := s.send(plain, 1)
+		s.deliver(0, d, d)
+		expect(t, s.judgeRedeliveries(), "c-plain has 1 duplicates of 2")
+	})
+}
+
 func TestOnlyLastingGrowthFails(t *testing.T) {
 	for _, c := range []struct {
 		name, want string

@@ -42,12 +42,17 @@ func (s *site) watchGauges(during func()) samples {
 	defer reading.Wait()
 	defer stop()
 	reading.Go(func() {
+		lastRead := time.Now()
 		for wait.Sleep(ctx, 5*time.Second) {
 			sums, err := s.readGauges(scraper) // it fails while a machine is frozen or cut off
 			logger.Printf("%v %v", sums, err)
 			for g, sum := range sums {
 				all[g] = append(all[g], sum)
+				lastRead = time.Now()
 			}
+		}
+		if since := time.Since(lastRead); since > time.Minute {
+			s.t.Errorf("the gauges could not be read in the last %v; see gauges.log", since.Round(time.Second))
 		}
 	})
 
@@ -76,10 +81,16 @@ func (s *site) readGauges(scraper *http.Client) (map[gauge]float64, error) {
 	}
 
 	for _, m := range s.nodes {
-		_ = filepath.WalkDir(m.Disk.Path, func(string, fs.DirEntry, error) error { // files may vanish meanwhile
+		err := filepath.WalkDir(m.Disk.Path, func(_ string, _ fs.DirEntry, err error) error {
+			if os.IsNotExist(err) { // it was removed meanwhile
+				return nil
+			}
 			sums[gauge{"broker", dataFiles}]++
-			return nil
+			return err
 		})
+		if err != nil {
+			return nil, err
+		}
 	}
 	return sums, nil
 }

@@ -125,6 +125,28 @@ func (j *journal) broken(patience time.Duration) error {
 	return asError(problems)
 }
 
+// judgeRedeliveries returns an error if no listener of a stream has failed, so that its retries are untested, or if its
+// duplicates exceed a tenth of its messages.
+func (j *journal) judgeRedeliveries() error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	var problems []string
+	for _, s := range j.streams {
+		var failures, duplicates int
+		for _, e := range j.entries[s] {
+			failures += e.failures
+			duplicates += e.duplicates
+		}
+		if failures == 0 {
+			problems = append(problems, fmt.Sprintf("no listener of %s has failed", s.name()))
+		}
+		if messages := len(j.entries[s]); duplicates > messages/10 {
+			problems = append(problems, fmt.Sprintf("%s has %d duplicates of %d messages", s.name(), duplicates, messages))
+		}
+	}
+	return asError(problems)
+}
+
 // missing returns an error unless every consumer group has processed all acknowledged messages.
 func (j *journal) missing() error { return asError(j.ledger.Pending()) }
 

@@ -35,6 +35,8 @@ var (
 const (
 	// calm is the time from a healed cluster to the next step.
 	calm = 15 * time.Second
+	// lastChecks is the time in which the last open transactions are checked. Their rollback has no event to wait for.
+	lastChecks = 40 * time.Second
 	// watchMin is the shortest time over which growth is judged. The tail caches need about four minutes to fill.
 	watchMin = 10 * time.Minute
 )
@@ -100,6 +102,7 @@ func TestSoak(t *testing.T) {
 		}
 		return r.journal.missing()
 	})
+	wait.Sleep(t.Context(), lastChecks)
 	harness.Must(t, errors.Join(missing, r.journal.broken(*patience)))
 	r.awaitHealthy()
 }
@@ -151,7 +154,7 @@ func (r *run) followSchedule() {
 	end := r.journal.now() + max(*length/3, watchMin)
 	table, err := r.watchGauges(func() { r.takeRounds(sparing, sparing, end) }).judge()
 	r.growth = table
-	if err != nil {
+	if err = errors.Join(err, r.journal.judgeRedeliveries()); err != nil {
 		r.t.Error(err)
 	}
 	if removed, _ := r.logBytes(); removed == 0 {
@@ -187,7 +190,8 @@ func (r *run) take(s step) {
 func (r *run) heal() {
 	since := r.journal.now()
 	r.awaitHealthy()
-	harness.Must(r.t, harness.Retry(*patience, func() error { return r.journal.flowsSince(since) }))
+	left := since + *patience - r.journal.now()
+	harness.Must(r.t, harness.Retry(left, func() error { return r.journal.flowsSince(since) }))
 	r.logf("  healthy")
 
 	if err := r.journal.broken(*patience); err != nil && !r.t.Failed() {
