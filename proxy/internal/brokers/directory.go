@@ -119,8 +119,15 @@ func (d *directory) known(name string, failed bool) (addr string, ok bool) {
 	return addr, ok
 }
 
-// ask replaces the cache with what the NameServers say.
+// ask replaces the cache with what the NameServers say, unless they have answered within directoryPause.
 func (d *directory) ask() error {
+	d.mu.Lock()
+	isFresh := time.Since(d.asked) <= directoryPause
+	d.mu.Unlock()
+	if isFresh {
+		return nil
+	}
+
 	leaders, err := askNameServers(d.client)
 	if err != nil {
 		return err
