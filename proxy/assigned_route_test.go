@@ -13,6 +13,7 @@ import (
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/admin/placement"
 	"github.com/raftmq/raftmq/proxy/internal/brokers"
+	"github.com/raftmq/raftmq/proxy/internal/consume"
 )
 
 // assignedQueues returns the queues of topic T for a push consumer of group g.
@@ -80,6 +81,27 @@ func TestALostAnswerIsRepeatedWhileTheNameServerLacksItsBrokerGroup(t *testing.T
 		got := c.receiveThrough(java, 0, req)
 		if len(got) == 0 || !slices.Equal(sortedBodies(lost), sortedBodies(got)) {
 			t.Errorf("the repeated attempt gets %v, want %v", sortedBodies(got), sortedBodies(lost))
+		}
+	})
+}
+
+func TestAnAbsentBrokerGroupIsDroppedAfterSomeTime(t *testing.T) {
+	withOrderedTopic(t, func(t *testing.T, c *cluster) {
+		expect := func(when string, want int) {
+			if got := c.assignedQueues(asStockClient(t, "JAVA", "5.2.2")); len(got) != want {
+				t.Errorf("%s, the assignments are %v", when, got)
+			}
+		}
+		for range 2 {
+			c.hideSecondGroup()
+			expect("at first", 2)
+			pass(consume.AbsenceMax)
+			expect("later", 1)
+
+			c.net.HealAll()
+			c.route(2)
+			pass(brokers.RouteAge + time.Second)
+			expect("after its return", 2)
 		}
 	})
 }

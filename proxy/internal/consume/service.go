@@ -21,6 +21,7 @@ type Service struct {
 	queues      queueReader
 	listeners   seenListeners
 	silent      silentGroups
+	partial     partialRoutes
 	seriesSeed  maphash.Seed   // for protocol.FieldSeries
 	pops        atomic.Uint64  // for protocol.FieldSequence
 	superseding sync.WaitGroup // see supersedePop
@@ -33,6 +34,7 @@ func New(cluster *brokers.Cluster, replies *memory.Budget) *Service {
 		replies:    replies,
 		queues:     queueReader{routes: &cluster.Routes},
 		listeners:  newSeenListeners(),
+		partial:    newPartialRoutes(),
 		seriesSeed: maphash.MakeSeed(),
 	}
 }
