@@ -181,6 +181,7 @@ func TestAnUnansweredOrderedPopMakesTheClientRepeatItsAttempt(t *testing.T) {
 	bubble(t, 3, func(t *testing.T, c *cluster) {
 		c.createGroup(true, 16, "T")
 		java := asStockClient(t, "JAVA", "5.2.2")
+		app := c.dialWithTelemetry(java, 0)
 		c.receiveThrough(java, 0, pushReceive(1))
 		c.net.Cut(hostOf(0), hostOf(1))
 		c.net.Cut(hostOf(0), hostOf(2))
@@ -189,7 +190,7 @@ func TestAnUnansweredOrderedPopMakesTheClientRepeatItsAttempt(t *testing.T) {
 
 		req := pushReceive(1)
 		req.LongPollingTimeout = durationpb.New(consume.PollMax)
-		stream, err := c.dial(0).ReceiveMessage(java, req)
+		stream, err := app.ReceiveMessage(java, req)
 		c.sim.Must(err)
 		if first, err := stream.Recv(); first.GetStatus().GetCode() != pb.Code_PROXY_TIMEOUT {
 			t.Errorf("%v, %v", first, err)

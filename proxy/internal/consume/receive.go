@@ -71,10 +71,20 @@ func (p *Service) ReceiveMessage(req *pb.ReceiveMessageRequest, stream pb.Messag
 	return r.answer(stream, messages)
 }
 
-// needsRepetition reports whether an unanswered pop must fail the receive. The pop may have leased ordered messages,
-// which only the same attempt can free, and a client names a new attempt after an empty answer.
+// needsRepetition reports whether an unanswered pop must fail the receive. The pop may have leased messages, which only
+// the same attempt can free, and a client names a new attempt after an empty answer. Ordered messages block others, so
+// for them it is enough that the client may repeat its attempt.
+//
+// A balancer may take the repetition to another proxy, whose pops do not supersede this one. If this pop arrived late,
+// it would then free the messages that the client has got from there.
 func (r *receive) needsRepetition() bool {
-	return r.push != nil && r.push.isOrdered && !r.lite && !r.consumer.hidesLostAnswers()
+	switch {
+	case r.push == nil, r.lite, !r.push.isDirect():
+		return false
+	case r.push.isOrdered:
+		return !r.consumer.hidesLostAnswers()
+	}
+	return r.consumer.repeatsFailedReceives()
 }
 
 // takeForSimple returns the messages for one answer to a consumer whose leases are not renewed.

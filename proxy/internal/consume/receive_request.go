@@ -117,6 +117,7 @@ func (r *receive) forPush(ctx context.Context, req *pb.ReceiveMessageRequest, le
 		assignment:   assignment{r.topic.Name, queue.GetBroker().GetName(), queue.Id},
 		attempt:      req.GetAttemptId(),
 		connection:   session.ConnectionOf(ctx),
+		isForwarded:  brokers.Header(ctx, "x-forwarded-proto") != "",
 		consumer:     s,
 		piecemeal:    s.keepsPartialAnswers(),
 		brokerGroups: brokerGroups,

@@ -70,6 +70,9 @@ func ConnectionOf(ctx context.Context) *Connection {
 	return c
 }
 
+// IsMultiplexed reports whether the connection has carried several requests at once, as that of a stock client does.
+func (c *Connection) IsMultiplexed() bool { return c != nil && c.multiplexed.Load() }
+
 // IsClosed reports whether the connection has ended.
 func (c *Connection) IsClosed() bool { return c != nil && c.closed.Load() }
 

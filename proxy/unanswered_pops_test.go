@@ -1,0 +1,193 @@
+package proxy
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/raftmq/raftmq/proxy/internal/consume"
+	"github.com/raftmq/raftmq/proxy/internal/convert"
+	"github.com/raftmq/raftmq/proxy/internal/session"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+// The defaults of the Java push consumer.
+const (
+	javaPoll     = consume.PollMax // the proxy tells it
+	javaDeadline = javaPoll + 3*time.Second
+	javaPause    = time.Second // after a failed receive
+)
+
+// dialWithTelemetry connects to a member and keeps a telemetry stream open there, as a stock client does.
+func (c *cluster) dialWithTelemetry(ctx context.Context, member int) pb.MessagingServiceClient {
+	app := c.dial(member)
+	_, err := app.Telemetry(ctx)
+	c.sim.Must(err)
+	return app
+}
+
+// pollAsJava returns the status and the number of messages with which a proxy answers req.
+func pollAsJava(ctx context.Context, app pb.MessagingServiceClient, req *pb.ReceiveMessageRequest) (code pb.Code, messages int) {
+	ctx, cancel := context.WithTimeout(ctx, javaDeadline)
+	defer cancel()
+	req.LongPollingTimeout = durationpb.New(javaPoll)
+	stream, err := app.ReceiveMessage(ctx, req)
+	for err == nil {
+		var element *pb.ReceiveMessageResponse
+		element, err = stream.Recv()
+		if status := element.GetStatus(); status != nil {
+			code = status.Code
+		}
+		if element.GetMessage() != nil {
+			messages++
+		}
+	}
+	return code, messages
+}
+
+// firstDelivery receives until a message comes. Only a failed receive is repeated with its attempt id.
+func firstDelivery(ctx context.Context, app pb.MessagingServiceClient) time.Time {
+	for req := pushReceive(32); ctx.Err() == nil; {
+		code, messages := pollAsJava(ctx, app, req)
+		switch {
+		case messages > 0:
+			return time.Now()
+		case code == pb.Code_MESSAGE_NOT_FOUND:
+			req = pushReceive(32)
+		default:
+			pass(javaPause)
+		}
+	}
+	return time.Now()
+}
+
+func TestAMessageThatIsLostBetweenLeaderAndProxyArrivesAfterTheCut(t *testing.T) {
+	for _, ordered := range []bool{false, true} {
+		for _, cut := range []time.Duration{3 * time.Second, 13 * time.Second, 20 * time.Second, 35 * time.Second} {
+			t.Run(fmt.Sprintf("ordered:%v/%v", ordered, cut), func(t *testing.T) {
+				bubble(t, 3, func(t *testing.T, c *cluster) {
+					c.createGroup(ordered, 16, "T")
+					leader := c.leader()
+					endpoint := (leader + 1) % 3
+					java := asStockClient(t, "JAVA", "5.2.2")
+					app := c.dialWithTelemetry(java, endpoint)
+					c.receiveThrough(java, endpoint, pushReceive(32))
+					delivered := make(chan time.Time)
+					go func() { delivered <- firstDelivery(java, app) }()
+
+					pass(18 * time.Second)
+					c.net.Cut(hostOf(endpoint), hostOf(leader))
+					c.net.Cut(hostOf(endpoint), hostOf((leader+2)%3))
+					send(t, c.dial(leader), newMessage("T", "a"), pb.Code_OK)
+					pass(cut)
+					c.net.Reset(hostOf(endpoint), hostOf(leader))
+					c.net.HealAll()
+
+					healed := time.Now()
+					if wait := (<-delivered).Sub(healed); wait > 5*time.Second {
+						t.Errorf("the message arrives %v after the end of the cut", wait)
+					}
+				})
+			})
+		}
+	}
+}
+
+// A member that has just been cut off forwards a pop, which the leader gets only after the client's next receive.
+func TestAPopThatWaitsInACutFreesNoMessageOfALaterReceive(t *testing.T) {
+	for _, ordered := range []bool{false, true} {
+		for _, balancer := range []string{"nginx", "Envoy"} {
+			t.Run(fmt.Sprintf("ordered:%v/%s", ordered, balancer), func(t *testing.T) {
+				bubble(t, 3, func(t *testing.T, c *cluster) {
+					c.createGroup(ordered, 16, "T")
+					leader := c.leader()
+					first, second := (leader+1)%3, (leader+2)%3
+					java, app := asStockClient(t, "JAVA", "5.2.2"), c.dial(first)
+					if balancer == "Envoy" {
+						java = metadata.AppendToOutgoingContext(java, "x-forwarded-proto", "http")
+						app = c.dialWithTelemetry(java, first)
+					}
+					c.receiveThrough(java, first, pushReceive(32))
+
+					c.net.Cut(hostOf(first), hostOf(leader))
+					c.net.Cut(hostOf(first), hostOf(second))
+					req := pushReceive(32)
+					if code, _ := pollAsJava(java, app, req); code == pb.Code_MESSAGE_NOT_FOUND {
+						req = pushReceive(32)
+					}
+					send(t, c.dial(leader), newMessage("T", "a"), pb.Code_OK)
+					if code, messages := pollAsJava(java, c.dial(second), req); messages != 1 {
+						t.Fatalf("the next receive gets %v and %d messages", code, messages)
+					}
+
+					c.net.HealAll()
+					if _, messages := pollAsJava(java, c.dial(second), pushReceive(32)); messages > 0 {
+						t.Error("the message is delivered again while its job runs")
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestAnUnansweredPopFailsOnlyTheReceivesThatWillBeRepeated(t *testing.T) {
+	for _, tt := range []struct {
+		language, version string
+		want              pb.Code
+	}{
+		{"JAVA", "5.2.2", pb.Code_PROXY_TIMEOUT},
+		{"PYTHON", "5.1.1", pb.Code_PROXY_TIMEOUT},
+		{"HTTP", "1.0.8", pb.Code_PROXY_TIMEOUT}, // Node
+		{"JAVA", "5.0.7", pb.Code_MESSAGE_NOT_FOUND},
+		{"GO", "5.1.4", pb.Code_MESSAGE_NOT_FOUND},
+		{"RUST", "5.0.0", pb.Code_MESSAGE_NOT_FOUND},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newScript(t)
+			connection := new(session.Connection).Begin().Begin() // a telemetry stream and the receive
+			ctx := peer.NewContext(t.Context(), &peer.Peer{AuthInfo: connection})
+			ctx = s.clientWith(ctx, "x-mq-language", tt.language, "x-mq-client-version", tt.version)
+
+			err := s.proxy.ReceiveMessage(receiveRequest("attempt"), &answerStream{ctx: ctx})
+			if code := convert.CodeOf(err); code != tt.want {
+				t.Errorf("%s %s gets %v, want %v", tt.language, tt.version, code, tt.want)
+			}
+			(<-s.pops).ReplyCode(protocol.PollingTimeout, "")
+		})
+	}
+}
+
+func TestAFailOverFailsNoIdleReceive(t *testing.T) {
+	for _, ordered := range []bool{false, true} {
+		for _, after := range []time.Duration{time.Second, 15 * time.Second, 19600 * time.Millisecond, 19900 * time.Millisecond} {
+			t.Run(fmt.Sprintf("ordered:%v/%v", ordered, after), func(t *testing.T) {
+				bubble(t, 3, func(t *testing.T, c *cluster) {
+					c.createGroup(ordered, 16, "T")
+					leader := c.leader()
+					endpoint := (leader + 1) % 3
+					java := asStockClient(t, "JAVA", "5.2.2")
+					app := c.dialWithTelemetry(java, endpoint)
+					answered := make(chan pb.Code)
+					go func() {
+						code, _ := pollAsJava(java, app, pushReceive(32))
+						answered <- code
+					}()
+
+					pass(after)
+					c.net.Isolate(hostOf(leader))
+					defer c.net.HealAll()
+					if code := <-answered; code != pb.Code_MESSAGE_NOT_FOUND {
+						t.Errorf("the receive is answered %v", code)
+					}
+				})
+			})
+		}
+	}
+}
