@@ -145,6 +145,24 @@ func TestWhatIsWrittenIsRead(t *testing.T) {
 	})
 }
 
+func TestNamesThatLookAlikeInJSONAreAllRead(t *testing.T) {
+	for _, names := range [][]string{{"\ufffd", "\xff"}, {"\xd6", "\xff"}, {"a\ufffd\xd6", "a\xff\ufffd", "a\ufffd\ufffd"}} {
+		want := map[string]string{}
+		var stored []byte
+		for i, name := range names {
+			want[name] = fmt.Sprint(i)
+			stored = message.AppendProperty(stored, name, want[name])
+		}
+
+		var line bytes.Buffer
+		_ = NewEncoder(&line).Encode(map[string]any{"properties": Properties(string(stored)), "body": "a"})
+		got, err := readAll(JSON(&line))
+		if err != nil || len(got) != 1 || !maps.Equal(got[0].Properties, want) {
+			t.Errorf("%q was read as %q, %v", want, show(got), err)
+		}
+	}
+}
+
 // FuzzRead checks that no reader invents a replacement character.
 func FuzzRead(f *testing.F) {
 	for _, seed := range []string{

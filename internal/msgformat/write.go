@@ -36,7 +36,8 @@ func Body(body []byte, isText func([]byte) bool) (encoding, text string) {
 }
 
 // Properties returns a stored message's properties for JSON output. JSON replaces invalid UTF-8, so properties that
-// have any are repeated in an extra entry, from which the readers restore them.
+// have any are repeated in an extra entry, from which the readers restore them. So are those whose name JSON could then
+// confuse with another.
 func Properties(stored string) map[string]string {
 	all := message.ParseProperties(stored)
 	if utf8.ValidString(stored) && !strings.Contains(stored, exactProperties) && !strings.Contains(stored, flagProperty) {
@@ -44,7 +45,8 @@ func Properties(stored string) map[string]string {
 	}
 	var exact []byte
 	for name, value := range message.Properties(stored) {
-		isLossy := !utf8.ValidString(name) || !utf8.ValidString(value) || isReserved(name)
+		mayCollide := strings.ContainsRune(name, utf8.RuneError) // true of an invalid name too
+		isLossy := mayCollide || !utf8.ValidString(value) || isReserved(name)
 		if isLossy && all[name] == value {
 			exact = message.AppendProperty(exact, name, value)
 		}
