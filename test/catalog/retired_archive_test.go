@@ -23,8 +23,8 @@ func TestTheArchiveOfARetiredBrokerGroupExpires(t *testing.T) {
 			c.configureMember(o)
 			o.Tier = broker.TierOptions{Store: c.Bucket, DeleteDelay: time.Minute}
 		}
-		objects := func(group string) []string {
-			return slices.DeleteFunc(storetest.Names(c.T, c.Bucket, ""), func(name string) bool { return !strings.Contains(name, group+"/") })
+		objects := func(group string) []string { // the random part of an archive's name can end like the name of a broker group
+			return slices.DeleteFunc(storetest.Names(c.T, c.Bucket, ""), func(name string) bool { return !slices.Contains(strings.Split(name, "/"), group) })
 		}
 		// Names are compared, not counts: a request that was under way at the crash can still add an object.
 		checkKept := func(names []string) {
