@@ -100,6 +100,37 @@ func TestAMessageThatIsLostBetweenLeaderAndProxyArrivesAfterTheCut(t *testing.T)
 	}
 }
 
+// A member that is cut off closes its stream to the leader, and forwards its pops again afterwards. TCP retransmits
+// with long pauses, so the leader may still hold the first copies. A high latency stands for those pauses.
+func TestAPopThatIsForwardedAgainSupersedesItsFirstCopy(t *testing.T) {
+	for _, ordered := range []bool{false, true} {
+		t.Run(fmt.Sprintf("ordered:%v", ordered), func(t *testing.T) {
+			bubble(t, 3, func(t *testing.T, c *cluster) {
+				c.createGroup(ordered, 16, "T")
+				leader := c.leader()
+				endpoint := (leader + 1) % 3
+				java := asStockClient(t, "JAVA", "5.2.2")
+				app := c.dialWithTelemetry(java, endpoint)
+				c.receiveThrough(java, endpoint, pushReceive(32))
+				delivered := make(chan time.Time)
+				go func() { delivered <- firstDelivery(java, app) }()
+
+				pass(time.Second)
+				c.net.SetLatency(hostOf(endpoint), hostOf(leader), time.Minute)
+				pass(12 * time.Second)
+				c.net.SetLatency(hostOf(endpoint), hostOf(leader), 0)
+				pass(5 * time.Second)
+				send(t, c.dial(leader), newMessage("T", "a"), pb.Code_OK)
+
+				sent := time.Now()
+				if wait := (<-delivered).Sub(sent); wait > 5*time.Second {
+					t.Errorf("the message arrives after %v", wait)
+				}
+			})
+		})
+	}
+}
+
 // A member that has just been cut off forwards a pop, which the leader gets only after the client's next receive.
 func TestAPopThatWaitsInACutFreesNoMessageOfALaterReceive(t *testing.T) {
 	for _, ordered := range []bool{false, true} {

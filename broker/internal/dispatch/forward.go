@@ -474,11 +474,7 @@ const transitDivisor = 16
 // forwardedBudget returns how long a forwarded request may wait on this member. The wait ends before the forwarding member gives up, so that nothing is
 // stored after that.
 func forwardedBudget(ext protocol.Fields, budget time.Duration) time.Duration {
-	if text, ok := ext.Get(rpc.TimeLeftKey); ok {
-		if ms, err := strconv.ParseUint(text, 10, 31); err == nil {
-			budget = min(budget, time.Duration(ms)*time.Millisecond)
-		}
-	}
+	budget = min(budget, rpc.TimeLeft(ext))
 	return budget - budget/transitDivisor
 }
 

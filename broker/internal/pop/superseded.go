@@ -3,6 +3,7 @@ package pop
 import (
 	"strconv"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 
@@ -24,14 +25,29 @@ type popSeries struct {
 	number uint64
 }
 
-// latestPops has the highest protocol.FieldSequence of each protocol.FieldSeries. It is safe for concurrent use.
+// popOrder is the place of a pop in its series. A member whose stream to the leader ends forwards its pops again, while
+// the leader may still hold the first copies. The copies share their sequence and their deadline, so the later one has
+// less time left.
+type popOrder struct {
+	sequence uint64
+	timeLeft time.Duration
+}
+
+func (o popOrder) isBefore(other popOrder) bool {
+	if o.sequence != other.sequence {
+		return o.sequence < other.sequence
+	}
+	return o.timeLeft > other.timeLeft
+}
+
+// latestPops has the latest pop of each protocol.FieldSeries. It is safe for concurrent use.
 type latestPops struct {
 	mu       sync.Mutex
-	bySeries *simplelru.LRU[popSeries, uint64]
+	bySeries *simplelru.LRU[popSeries, popOrder]
 }
 
 func newLatestPops() *latestPops {
-	bySeries, _ := simplelru.NewLRU[popSeries, uint64](seriesMax, nil)
+	bySeries, _ := simplelru.NewLRU[popSeries, popOrder](seriesMax, nil)
 	return &latestPops{bySeries: bySeries}
 }
 
@@ -50,11 +66,14 @@ func (l *latestPops) note(of groupTopic, ext protocol.Fields) (isSuperseded bool
 	}
 
 	series := popSeries{of, number}
+	order := popOrder{sequence, rpc.TimeLeft(ext)}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	latest, _ := l.bySeries.Peek(series)
-	l.bySeries.Add(series, max(latest, sequence))
-	return sequence < latest, nil
+	if latest, isKnown := l.bySeries.Get(series); isKnown && order.isBefore(latest) {
+		return true, nil
+	}
+	l.bySeries.Add(series, order)
+	return false, nil
 }
 
 // pollingInfoNeeds requires the right to consume of a POLLING_INFO that supersedes pops.

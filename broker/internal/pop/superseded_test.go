@@ -37,6 +37,34 @@ func TestOnlyALaterPopOfTheSameAssignmentSupersedes(t *testing.T) {
 	}
 }
 
+func TestOnlyTheLastCopyOfAForwardedPopIsServed(t *testing.T) {
+	forwarded := func(sequence, timeLeft string) protocol.Fields {
+		return numbered("1", sequence).Set(rpc.TimeLeftKey, timeLeft)
+	}
+	for name, pops := range map[string]struct{ earlier, later protocol.Fields }{
+		"copies":                  {forwarded("5", "20000"), forwarded("5", "6000")},
+		"a first copy, no delay":  {numbered("1", "5"), forwarded("5", "900")},
+		"a last copy, a next pop": {forwarded("5", "6000"), forwarded("6", "20000")},
+	} {
+		// The leader notes a parked pop again whenever it wakes.
+		latest := newLatestPops()
+		for i, step := range []struct {
+			ext          protocol.Fields
+			isSuperseded bool
+		}{
+			{pops.earlier, false},
+			{pops.earlier, false},
+			{pops.later, false},
+			{pops.earlier, true},
+			{pops.later, false},
+		} {
+			if got, err := latest.note(groupTopic{"billing", "orders"}, step.ext); got != step.isSuperseded || err != nil {
+				t.Errorf("%s, step %d: superseded is %v, with error %v", name, i, got, err)
+			}
+		}
+	}
+}
+
 func TestSupersedingNeedsTheRightToConsume(t *testing.T) {
 	for want, ext := range map[access.Action]protocol.Fields{
 		access.Get | access.Sub: nil,
