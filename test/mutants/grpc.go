@@ -24,7 +24,7 @@ var grpcMutants = []mutant{
 	},
 	{
 		name: "grpc-abandoned-pop", what: "a pop that its proxy has given up takes messages",
-		file: "broker/internal/pop/superseded.go", is: "return sequence < latest, nil", becomes: "return false, nil",
+		file: "broker/internal/pop/superseded.go", is: "return true, nil", becomes: "return false, nil",
 		pkg: "proxy", test: "TestAPopThatItsProxyHasGivenUpTakesNoMessage",
 	},
 	{
