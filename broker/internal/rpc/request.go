@@ -33,7 +33,7 @@ const (
 )
 
 // TimeLeftKey is the extField in which a forwarding member says how many more milliseconds it will wait, if that is
-// less than the whole wait budget.
+// less than the whole wait budget. A long poll always has it, and the leader orders the copies of a pop by it.
 const TimeLeftKey = "raftmq.left"
 
 // FirstOnewayKey is the extField that marks the first attempt to forward a one-way send. The forwarding member asks for
