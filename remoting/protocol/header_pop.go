@@ -23,6 +23,9 @@ const (
 	FieldSequence = "raftmq.sequence"
 )
 
+// FieldAttemptID has PopMessageHeader.AttemptID. In a numbered POLLING_INFO, it names the attempt that is given up.
+const FieldAttemptID = "attemptId"
+
 // PrefetchMax is the most messages of one response to a pop with FieldPrefetch.
 //
 // A request for more gets that many.

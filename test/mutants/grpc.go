@@ -28,6 +28,16 @@ var grpcMutants = []mutant{
 		pkg: "proxy", test: "TestAPopThatItsProxyHasGivenUpTakesNoMessage",
 	},
 	{
+		name: "grpc-first-copy", what: "the first copy of a pop that is forwarded again takes messages",
+		file: "broker/internal/pop/superseded.go", is: "return p.timeLeft > other.timeLeft", becomes: "return false",
+		pkg: "proxy", test: "TestAPopThatIsForwardedAgainSupersedesItsFirstCopy",
+	},
+	{
+		name: "grpc-abandoned-leases", what: "a pop that is given up during its commit keeps its leases",
+		file: "broker/internal/pop/superseded.go", is: "return isKnown && pop.isBefore", becomes: "return !isKnown && pop.isBefore",
+		pkg: "broker", test: "TestAPopThatIsSupersededWhileItsLeasesAreCommitted",
+	},
+	{
 		name: "grpc-no-window", what: "one push consumer takes a whole backlog",
 		file: "proxy/internal/consume/window.go", is: "return listeners + finished", becomes: "return finishedMax",
 		pkg: "proxy", test: "TestNoJobWaitsLongBesideAnIdleListener",

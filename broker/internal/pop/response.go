@@ -82,6 +82,11 @@ func (pc *leaseCompletion) Done(o raftlog.Outcome) {
 		b.rpc.Discard()
 		return
 	}
+	if h.latest.isAbandoned(groupTopic{b.group.Name, b.topic.Name}, b.rpc.Ext) {
+		h.cancelLeases(b.rpc, taken)
+		b.respondEmpty(protocol.PollingTimeout, protocol.PullNoMessageInQueue)
+		return
+	}
 	if err := h.Auth.Reauthorize(b.rpc); err != nil { // check again: the messages may be newer than the last authorization
 		h.cancelLeases(b.rpc, taken)
 		b.rpc.Fail(err)

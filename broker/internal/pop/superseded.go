@@ -25,61 +25,96 @@ type popSeries struct {
 	number uint64
 }
 
-// popOrder is the place of a pop in its series. A member whose stream to the leader ends forwards its pops again, while
-// the leader may still hold the first copies. The copies share their sequence and their deadline, so the later one has
-// less time left.
-type popOrder struct {
+// numberedPop is the place of a pop in its series. A member whose stream to the leader ends forwards its pops again,
+// while the leader may still hold the first copies. The copies share their sequence and their deadline, so the later
+// one has less time left.
+type numberedPop struct {
+	series   uint64
 	sequence uint64
 	timeLeft time.Duration
+	attempt  uint32 // the hash of the attempt id; 0 if there is none
 }
 
-func (o popOrder) isBefore(other popOrder) bool {
-	if o.sequence != other.sequence {
-		return o.sequence < other.sequence
+func isNumbered(ext protocol.Fields) bool {
+	_, ok := ext.Get(protocol.FieldSeries)
+	return ok
+}
+
+func decodeNumberedPop(ext protocol.Fields) (p numberedPop, err error) {
+	if p.series, err = decodeNumber(ext, protocol.FieldSeries); err != nil {
+		return p, err
 	}
-	return o.timeLeft > other.timeLeft
+	if p.sequence, err = decodeNumber(ext, protocol.FieldSequence); err != nil {
+		return p, err
+	}
+	if id, _ := ext.Get(protocol.FieldAttemptID); id != "" {
+		p.attempt = nameHash(id)
+	}
+	p.timeLeft = rpc.TimeLeft(ext)
+	return p, nil
+}
+
+func (p numberedPop) isBefore(other numberedPop) bool {
+	if p.sequence != other.sequence {
+		return p.sequence < other.sequence
+	}
+	return p.timeLeft > other.timeLeft
+}
+
+// sharesReceive reports whether two pops are known to serve the same receive, or a receive and its repetition.
+func (p numberedPop) sharesReceive(other numberedPop) bool {
+	return p.sequence == other.sequence || (p.attempt != 0 && p.attempt == other.attempt)
 }
 
 // latestPops has the latest pop of each protocol.FieldSeries. It is safe for concurrent use.
 type latestPops struct {
 	mu       sync.Mutex
-	bySeries *simplelru.LRU[popSeries, popOrder]
+	bySeries *simplelru.LRU[popSeries, numberedPop]
 }
 
 func newLatestPops() *latestPops {
-	bySeries, _ := simplelru.NewLRU[popSeries, popOrder](seriesMax, nil)
+	bySeries, _ := simplelru.NewLRU[popSeries, numberedPop](seriesMax, nil)
 	return &latestPops{bySeries: bySeries}
 }
 
 // note records a pop, and reports whether a later one of its series has arrived.
 func (l *latestPops) note(of groupTopic, ext protocol.Fields) (isSuperseded bool, err error) {
-	if _, isNumbered := ext.Get(protocol.FieldSeries); !isNumbered {
+	if !isNumbered(ext) {
 		return false, nil
 	}
-	number, err := decodeNumber(ext, protocol.FieldSeries)
-	if err != nil {
-		return false, err
-	}
-	sequence, err := decodeNumber(ext, protocol.FieldSequence)
+	pop, err := decodeNumberedPop(ext)
 	if err != nil {
 		return false, err
 	}
 
-	series := popSeries{of, number}
-	order := popOrder{sequence, rpc.TimeLeft(ext)}
+	series := popSeries{of, pop.series}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if latest, isKnown := l.bySeries.Get(series); isKnown && order.isBefore(latest) {
+	if latest, isKnown := l.bySeries.Get(series); isKnown && pop.isBefore(latest) {
 		return true, nil
 	}
-	l.bySeries.Add(series, order)
+	l.bySeries.Add(series, pop)
 	return false, nil
+}
+
+// isAbandoned reports whether a later request for the same receive proves that nobody waits for a noted pop. Any later
+// pop would not do: a client with two receives for one assignment would have all its leases cancelled.
+func (l *latestPops) isAbandoned(of groupTopic, ext protocol.Fields) bool {
+	if !isNumbered(ext) {
+		return false
+	}
+	pop, _ := decodeNumberedPop(ext) // note has checked the fields
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	latest, isKnown := l.bySeries.Peek(popSeries{of, pop.series})
+	return isKnown && pop.isBefore(latest) && pop.sharesReceive(latest)
 }
 
 // pollingInfoNeeds requires the right to consume of a POLLING_INFO that supersedes pops.
 func pollingInfoNeeds(r *rpc.Request, need rpc.Require) {
 	may := access.Get | access.Sub
-	if _, isNumbered := r.Ext.Get(protocol.FieldSeries); isNumbered {
+	if isNumbered(r.Ext) {
 		may = access.Sub
 	}
 	rpc.OnTopicAndGroup(may)(r, need)

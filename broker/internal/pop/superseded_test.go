@@ -65,6 +65,37 @@ func TestOnlyTheLastCopyOfAForwardedPopIsServed(t *testing.T) {
 	}
 }
 
+func TestOnlyALaterRequestForTheSameReceiveAbandonsAPop(t *testing.T) {
+	pop := func(sequence, timeLeft, attempt string) protocol.Fields {
+		return numbered("1", sequence).Set(rpc.TimeLeftKey, timeLeft).Set(protocol.FieldAttemptID, attempt)
+	}
+	for name, tt := range map[string]struct {
+		own, other  protocol.Fields
+		isAbandoned bool
+	}{
+		"the same pop":             {pop("5", "900", "x"), pop("5", "900", "x"), false},
+		"a later copy":             {pop("5", "900", "x"), pop("5", "100", "x"), true},
+		"a later copy, no attempt": {pop("5", "900", ""), pop("5", "100", ""), true},
+		"an earlier copy":          {pop("5", "100", "x"), pop("5", "900", "x"), false},
+		"a repetition":             {pop("5", "900", "x"), pop("6", "900", "x"), true},
+		"the pop that it repeats":  {pop("5", "900", "x"), pop("4", "900", "x"), false},
+		"another attempt":          {pop("5", "900", "x"), pop("6", "900", "y"), false},
+		"a later pop, no attempt":  {pop("5", "900", ""), pop("6", "900", ""), false},
+		"not numbered":             {nil, pop("6", "900", ""), false},
+	} {
+		of := groupTopic{"billing", "orders"}
+		latest := newLatestPops()
+		for _, ext := range []protocol.Fields{tt.own, tt.other} {
+			if _, err := latest.note(of, ext); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got := latest.isAbandoned(of, tt.own); got != tt.isAbandoned {
+			t.Errorf("%s: abandoned is %v", name, got)
+		}
+	}
+}
+
 func TestSupersedingNeedsTheRightToConsume(t *testing.T) {
 	for want, ext := range map[access.Action]protocol.Fields{
 		access.Get | access.Sub: nil,

@@ -34,6 +34,7 @@ func (r *receive) supersedePop(ctx context.Context) {
 		QueueID:       r.header.QueueID,
 	}, nil)
 	req.Ext = r.appendNumber(req.Ext)
+	req.Ext = req.Ext.Set(protocol.FieldAttemptID, r.header.AttemptID)
 	_, _ = r.consumer.Brokers.Invoke(ctx, r.broker, req) // after a failure, the pop's messages wait for their leases
 }
 
