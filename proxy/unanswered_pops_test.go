@@ -134,15 +134,15 @@ func TestAPopThatIsForwardedAgainSupersedesItsFirstCopy(t *testing.T) {
 // A member that has just been cut off forwards a pop, which the leader gets only after the client's next receive.
 func TestAPopThatWaitsInACutFreesNoMessageOfALaterReceive(t *testing.T) {
 	for _, ordered := range []bool{false, true} {
-		for _, balancer := range []string{"nginx", "Envoy"} {
-			t.Run(fmt.Sprintf("ordered:%v/%s", ordered, balancer), func(t *testing.T) {
+		for _, header := range []string{"", "Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Proto", "X-Real-IP"} {
+			t.Run(fmt.Sprintf("ordered:%v/header:%s", ordered, header), func(t *testing.T) {
 				bubble(t, 3, func(t *testing.T, c *cluster) {
 					c.createGroup(ordered, 16, "T")
 					leader := c.leader()
 					first, second := (leader+1)%3, (leader+2)%3
 					java, app := asStockClient(t, "JAVA", "5.2.2"), c.dial(first)
-					if balancer == "Envoy" {
-						java = metadata.AppendToOutgoingContext(java, "x-forwarded-proto", "http")
+					if header != "" { // otherwise the balancer gives each request its own connection, as nginx does
+						java = metadata.AppendToOutgoingContext(java, header, "any")
 						app = c.dialWithTelemetry(java, first)
 					}
 					c.receiveThrough(java, first, pushReceive(32))

@@ -3,6 +3,7 @@ package consume
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
@@ -109,6 +110,13 @@ func newReceive(ctx context.Context, req *pb.ReceiveMessageRequest) (*receive, e
 	return r, nil
 }
 
+// forwardingHeaders are the usual headers that HTTP proxies add to a request.
+var forwardingHeaders = []string{"forwarded", "via", "x-forwarded-for", "x-forwarded-proto", "x-real-ip"}
+
+func hasForwardingHeader(ctx context.Context) bool {
+	return slices.ContainsFunc(forwardingHeaders, func(name string) bool { return brokers.Header(ctx, name) != "" })
+}
+
 // forPush turns r into the receive of a push consumer.
 func (r *receive) forPush(ctx context.Context, req *pb.ReceiveMessageRequest, lease time.Duration, brokerGroups int) {
 	s, queue := r.consumer, req.MessageQueue
@@ -117,7 +125,7 @@ func (r *receive) forPush(ctx context.Context, req *pb.ReceiveMessageRequest, le
 		assignment:   assignment{r.topic.Name, queue.GetBroker().GetName(), queue.Id},
 		attempt:      req.GetAttemptId(),
 		connection:   session.ConnectionOf(ctx),
-		isForwarded:  brokers.Header(ctx, "x-forwarded-proto") != "",
+		isForwarded:  hasForwardingHeader(ctx),
 		consumer:     s,
 		piecemeal:    s.keepsPartialAnswers(),
 		brokerGroups: brokerGroups,
