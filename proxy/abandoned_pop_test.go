@@ -100,3 +100,32 @@ func acknowledgeAnswer(ctx context.Context, proxy pb.MessagingServiceClient, req
 		}
 	}
 }
+
+func TestAProxyThatStopsDuringTheCommitOfLeasesLeavesNone(t *testing.T) {
+	const latency = 30 * time.Millisecond
+	for _, ordered := range []bool{false, true} {
+		t.Run(fmt.Sprintf("ordered %v", ordered), func(t *testing.T) {
+			bubble(t, 3, func(t *testing.T, c *cluster) {
+				c.createGroup(ordered, 16, "T")
+				leader := c.leader()
+				follower := (leader + 1) % 3
+				java := asStockClient(t, "JAVA", "5.2.2")
+				go pollAsJava(java, c.dial(follower), pushReceive(1))
+				pass(time.Second)
+				c.net.SetLatency(hostOf(leader), hostOf(follower), latency)
+				c.net.SetLatency(hostOf(leader), hostOf((leader+2)%3), latency)
+
+				// The leader learns that the proxy has given up halfway through the commit of the lease.
+				c.members[follower].stopProxy()
+				pass(stopMax - 4*latency)
+				send(t, c.dial(leader), newMessage("T", "a"), pb.Code_OK)
+				pass(time.Second)
+
+				got := c.receiveThrough(java, leader, pushReceive(8))
+				if len(got) != 1 || got[0].SystemProperties.GetDeliveryAttempt() != 1 {
+					t.Errorf("the next receive gets %v", got)
+				}
+			})
+		})
+	}
+}

@@ -38,6 +38,11 @@ var grpcMutants = []mutant{
 		pkg: "broker", test: "TestAPopThatIsSupersededWhileItsLeasesAreCommitted",
 	},
 	{
+		name: "grpc-stop-names-no-attempt", what: "a proxy that stops during a commit leaves the leases",
+		file: "proxy/internal/consume/supersede.go", is: "r.header.AttemptID", becomes: `""`,
+		pkg: "proxy", test: "TestAProxyThatStopsDuringTheCommitOfLeasesLeavesNone",
+	},
+	{
 		name: "grpc-no-window", what: "one push consumer takes a whole backlog",
 		file: "proxy/internal/consume/window.go", is: "return listeners + finished", becomes: "return finishedMax",
 		pkg: "proxy", test: "TestNoJobWaitsLongBesideAnIdleListener",
