@@ -51,12 +51,32 @@ func newAuthenticator(cluster *brokers.Cluster) *authenticator {
 	return &authenticator{cluster: cluster, verdicts: verdicts}
 }
 
-// accepts returns the verdict of the first broker group that answers. The one that a session has used last comes first,
-// if there is one: each has users of its own.
-func (a *authenticator) accepts(ctx context.Context, c brokers.Credentials, used string) (accepted bool, err error) {
+// accepts returns the verdict of a broker group. While none answers, as during a fail-over, it tries again for up to
+// brokers.RequestTimeout: stock producers would use up their attempts within milliseconds.
+func (a *authenticator) accepts(ctx context.Context, c brokers.Credentials, used string) (bool, error) {
 	if slices.ContainsFunc(c, func(f protocol.Field) bool { return len(f.Value) > credentialBytesMax }) {
 		return false, convert.Refuse(pb.Code_BAD_REQUEST, "a part of header authorization or x-mq-date-time is longer than %d bytes", credentialBytesMax)
 	}
+
+	began := time.Now()
+	for {
+		accepted, err := a.firstVerdict(ctx, c, used)
+		if err == nil || brokers.EffectOf(err) == brokers.Refused || time.Since(began) >= brokers.RequestTimeout {
+			return accepted, err
+		}
+		select {
+		case <-ctx.Done():
+			return false, err
+		case <-a.cluster.Stopping:
+			return false, err
+		case <-time.After(brokers.RetryPause):
+		}
+	}
+}
+
+// firstVerdict returns the verdict of the first broker group that answers. The one that a session has used last comes
+// first, if there is one: each has users of its own.
+func (a *authenticator) firstVerdict(ctx context.Context, c brokers.Credentials, used string) (accepted bool, err error) {
 	if used != "" {
 		if accepted, err = a.acceptedBy(ctx, used, c); err == nil {
 			return accepted, nil
