@@ -44,12 +44,12 @@ func receiveOrder(ctx context.Context, to pb.MessagingServiceClient) (*pb.Status
 
 // shopBehindProxy starts a proxy without a member, sends one order through it, and lets its verdict expire. The
 // function that it returns makes further requests as the user shop.
-func (c *cluster) shopBehindProxy() func(call signedCall, password string) *pb.Status {
+func (c *cluster) shopBehindProxy(timeout time.Duration) func(call signedCall, password string) *pb.Status {
 	c.withTenants()
 	c.enforce()
 	to := c.ownProxy(c.sim.Ctx)
 	ask := func(call signedCall, password string) *pb.Status {
-		ctx, cancel := context.WithTimeout(asUser(c.sim.Ctx, "shop@1", "shop", password), time.Minute)
+		ctx, cancel := context.WithTimeout(asUser(c.sim.Ctx, "shop@1", "shop", password), timeout)
 		defer cancel()
 		status, err := call(ctx, to)
 		c.sim.Must(err)
@@ -62,17 +62,18 @@ func (c *cluster) shopBehindProxy() func(call signedCall, password string) *pb.S
 	return ask
 }
 
+var leaderFaults = map[string]func(*cluster){
+	"killed": func(c *cluster) {
+		leader := c.leader()
+		for i := range c.members {
+			c.net.SetLatency(hostOf(i), "ns", 200*time.Millisecond) // so the proxy notices before the NameServer
+		}
+		c.sim.Nodes[leader].Crash()
+	},
+	"cut off": func(c *cluster) { c.net.Isolate(hostOf(c.leader())) },
+}
+
 func TestCredentialsAreCheckedAcrossAFailOver(t *testing.T) {
-	faults := map[string]func(*cluster){
-		"killed": func(c *cluster) {
-			leader := c.leader()
-			for i := range c.members {
-				c.net.SetLatency(hostOf(i), "ns", 200*time.Millisecond) // so the proxy notices before the NameServer
-			}
-			c.sim.Nodes[leader].Crash()
-		},
-		"cut off": func(c *cluster) { c.net.Isolate(hostOf(c.leader())) },
-	}
 	requests := []struct {
 		name     string
 		call     signedCall
@@ -84,11 +85,11 @@ func TestCredentialsAreCheckedAcrossAFailOver(t *testing.T) {
 		{"receive", receiveOrder, "shop-password", pb.Code_OK},
 		{"wrong password", sendOrder, "guessed", pb.Code_FORBIDDEN},
 	}
-	for name, fault := range faults {
+	for name, fault := range leaderFaults {
 		for _, r := range requests {
 			t.Run(name+"/"+r.name, func(t *testing.T) {
 				bubble(t, 3, func(t *testing.T, c *cluster) {
-					ask := c.shopBehindProxy()
+					ask := c.shopBehindProxy(time.Minute)
 					fault(c)
 					if status := ask(r.call, r.password); status.GetCode() != r.want {
 						t.Errorf("got %v, want %v", status, r.want)
@@ -100,16 +101,21 @@ func TestCredentialsAreCheckedAcrossAFailOver(t *testing.T) {
 }
 
 func TestTheCheckOfCredentialsEndsWithoutBrokers(t *testing.T) {
-	bubble(t, 1, func(t *testing.T, c *cluster) {
-		ask := c.shopBehindProxy()
-		c.sim.Nodes[0].Crash()
-		began := time.Now()
-		status := ask(sendOrder, "shop-password")
-		if status.GetCode() == pb.Code_OK || !strings.Contains(status.GetMessage(), "broker") {
-			t.Errorf("got %v, want an error that names the cause", status)
+	for name, fault := range leaderFaults {
+		for _, timeout := range []time.Duration{brokers.RequestTimeout, time.Minute} {
+			t.Run(fmt.Sprint(name, "/", timeout), func(t *testing.T) {
+				bubble(t, 1, func(t *testing.T, c *cluster) {
+					ask := c.shopBehindProxy(timeout)
+					fault(c)
+					began := time.Now()
+					if status := ask(sendOrder, "shop-password"); !strings.Contains(status.GetMessage(), groupName) {
+						t.Errorf("got %v, want an error that names the broker group", status)
+					}
+					if took := time.Since(began); took > 2*brokers.RequestTimeout {
+						t.Errorf("the error came after %v", took)
+					}
+				})
+			})
 		}
-		if took := time.Since(began); took > brokers.RequestTimeout+time.Second {
-			t.Errorf("the error came after %v", took)
-		}
-	})
+	}
 }

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync/atomic"
@@ -28,6 +29,8 @@ const (
 	verdictsMax = 4096
 	// verifyTime is how long one member may take to answer. Then the next broker group is asked.
 	verifyTime = time.Second
+	// verifyPause is the pause after no broker group has answered.
+	verifyPause = 100 * time.Millisecond
 	// credentialBytesMax bounds the user name, the signature and the date, each. Longer ones are refused.
 	credentialBytesMax = 1024
 )
@@ -58,20 +61,23 @@ func (a *authenticator) accepts(ctx context.Context, c brokers.Credentials, used
 		return false, convert.Refuse(pb.Code_BAD_REQUEST, "a part of header authorization or x-mq-date-time is longer than %d bytes", credentialBytesMax)
 	}
 
+	var cause error // the first error, because the last may only say that ctx has ended
 	began := time.Now()
-	for {
+	for cause == nil || time.Since(began) < brokers.RequestTimeout {
 		accepted, err := a.firstVerdict(ctx, c, used)
-		if err == nil || brokers.EffectOf(err) == brokers.Refused || time.Since(began) >= brokers.RequestTimeout {
+		if err == nil || brokers.EffectOf(err) == brokers.Refused {
 			return accepted, err
 		}
+		cause = cmp.Or(cause, err)
 		select {
 		case <-ctx.Done():
-			return false, err
+			return false, cause
 		case <-a.cluster.Stopping:
-			return false, err
-		case <-time.After(brokers.RetryPause):
+			return false, cause
+		case <-time.After(verifyPause):
 		}
 	}
+	return false, cause
 }
 
 // firstVerdict returns the verdict of the first broker group that answers. The one that a session has used last comes
