@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/raftmq/raftmq/proxy/internal/brokers"
 	"github.com/raftmq/raftmq/proxy/internal/consume"
 	"github.com/raftmq/raftmq/proxy/internal/convert"
 	"github.com/raftmq/raftmq/proxy/internal/session"
@@ -33,12 +34,17 @@ func (c *cluster) dialWithTelemetry(ctx context.Context, member int) pb.Messagin
 	return app
 }
 
+// dated adds the header in which stock clients send their local time.
+func dated(ctx context.Context, now time.Time) context.Context {
+	return metadata.AppendToOutgoingContext(ctx, "x-mq-date-time", now.Format("20060102T150405Z"))
+}
+
 // pollAsJava returns the status and the number of messages with which a proxy answers req.
 func pollAsJava(ctx context.Context, app pb.MessagingServiceClient, req *pb.ReceiveMessageRequest) (code pb.Code, messages int) {
 	ctx, cancel := context.WithTimeout(ctx, javaDeadline)
 	defer cancel()
 	req.LongPollingTimeout = durationpb.New(javaPoll)
-	stream, err := app.ReceiveMessage(ctx, req)
+	stream, err := app.ReceiveMessage(dated(ctx, time.Now()), req)
 	for err == nil {
 		var element *pb.ReceiveMessageResponse
 		element, err = stream.Recv()
@@ -131,64 +137,95 @@ func TestAPopThatIsForwardedAgainSupersedesItsFirstCopy(t *testing.T) {
 	}
 }
 
-// A member that has just been cut off forwards a pop, which the leader gets only after the client's next receive.
+// A member that has just been cut off forwards a pop, which the leader gets only after the client's next receives.
 func TestAPopThatWaitsInACutFreesNoMessageOfALaterReceive(t *testing.T) {
 	for _, ordered := range []bool{false, true} {
-		for _, header := range []string{"", "Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Proto", "X-Real-IP"} {
-			t.Run(fmt.Sprintf("ordered:%v/header:%s", ordered, header), func(t *testing.T) {
-				bubble(t, 3, func(t *testing.T, c *cluster) {
-					c.createGroup(ordered, 16, "T")
-					leader := c.leader()
-					first, second := (leader+1)%3, (leader+2)%3
-					java, app := asStockClient(t, "JAVA", "5.2.2"), c.dial(first)
-					if header != "" { // otherwise the balancer gives each request its own connection, as nginx does
-						java = metadata.AppendToOutgoingContext(java, header, "any")
-						app = c.dialWithTelemetry(java, first)
-					}
-					c.receiveThrough(java, first, pushReceive(32))
-
-					c.net.Cut(hostOf(first), hostOf(leader))
-					c.net.Cut(hostOf(first), hostOf(second))
-					req := pushReceive(32)
-					if code, _ := pollAsJava(java, app, req); code == pb.Code_MESSAGE_NOT_FOUND {
-						req = pushReceive(32)
-					}
-					send(t, c.dial(leader), newMessage("T", "a"), pb.Code_OK)
-					if code, messages := pollAsJava(java, c.dial(second), req); messages != 1 {
-						t.Fatalf("the next receive gets %v and %d messages", code, messages)
-					}
-
-					c.net.HealAll()
-					if _, messages := pollAsJava(java, c.dial(second), pushReceive(32)); messages > 0 {
-						t.Error("the message is delivered again while its job runs")
-					}
+		for _, balancer := range []string{"own connections", "marked requests", "unseen"} {
+			for _, bodies := range [][]string{{"a"}, {"a", "b"}} {
+				t.Run(fmt.Sprintf("ordered:%v/%s/%d", ordered, balancer, len(bodies)), func(t *testing.T) {
+					bubble(t, 3, func(t *testing.T, c *cluster) { c.receiveAroundACut(t, ordered, balancer, bodies) })
 				})
-			})
+			}
+		}
+	}
+}
+
+// receiveAroundACut receives through a member that is cut off, and then takes each message through another member.
+func (c *cluster) receiveAroundACut(t *testing.T, ordered bool, balancer string, bodies []string) {
+	c.createGroup(ordered, 16, "T")
+	leader := c.leader()
+	first, second := (leader+1)%3, (leader+2)%3
+	java, app := asStockClient(t, "JAVA", "5.2.2"), c.dial(first)
+	if balancer == "marked requests" {
+		java = metadata.AppendToOutgoingContext(java, "X-Forwarded-Proto", "https")
+	}
+	if balancer != "own connections" {
+		app = c.dialWithTelemetry(java, first)
+	}
+	c.receiveThrough(java, first, pushReceive(32))
+
+	c.net.Cut(hostOf(first), hostOf(leader))
+	c.net.Cut(hostOf(first), hostOf(second))
+	req := pushReceive(32)
+	if code, _ := pollAsJava(java, app, req); code == pb.Code_MESSAGE_NOT_FOUND {
+		req = pushReceive(32)
+	}
+	for _, body := range bodies {
+		send(t, c.dial(leader), newMessage("T", body), pb.Code_OK)
+		if code, messages := pollAsJava(java, c.dial(second), req); messages != 1 {
+			t.Fatalf("the receive for %q gets %v and %d messages", body, code, messages)
+		}
+		req = pushReceive(32)
+	}
+
+	c.net.HealAll()
+	for range 10 { // longer than a lease that is not renewed
+		if _, messages := pollAsJava(java, c.dial(second), pushReceive(32)); messages > 0 {
+			t.Fatal("a message is delivered again while its job runs")
 		}
 	}
 }
 
 func TestAnUnansweredPopFailsOnlyTheReceivesThatWillBeRepeated(t *testing.T) {
+	const date = "20260131T235959Z"
 	for _, tt := range []struct {
 		language, version string
+		date              string
+		queue             int32
+		forwardedBy       string
 		want              pb.Code
 	}{
-		{"JAVA", "5.2.2", pb.Code_PROXY_TIMEOUT},
-		{"PYTHON", "5.1.1", pb.Code_PROXY_TIMEOUT},
-		{"HTTP", "1.0.8", pb.Code_PROXY_TIMEOUT}, // Node
-		{"JAVA", "5.0.7", pb.Code_MESSAGE_NOT_FOUND},
-		{"GO", "5.1.4", pb.Code_MESSAGE_NOT_FOUND},
-		{"RUST", "5.0.0", pb.Code_MESSAGE_NOT_FOUND},
+		{"JAVA", "5.2.2", date, brokers.AnyQueue, "", pb.Code_PROXY_TIMEOUT},
+		{"PYTHON", "5.1.1", date, brokers.AnyQueue, "", pb.Code_PROXY_TIMEOUT},
+		{"HTTP", "1.0.8", date, brokers.AnyQueue, "", pb.Code_PROXY_TIMEOUT}, // Node
+		{"JAVA", "5.2.2", "2026-01-31T23:59:59.5+08:00", brokers.AnyQueue, "", pb.Code_PROXY_TIMEOUT},
+		{"JAVA", "5.0.7", date, brokers.AnyQueue, "", pb.Code_MESSAGE_NOT_FOUND},
+		{"GO", "5.1.4", date, brokers.AnyQueue, "", pb.Code_MESSAGE_NOT_FOUND},
+		{"RUST", "5.0.0", date, brokers.AnyQueue, "", pb.Code_MESSAGE_NOT_FOUND},
+		{"JAVA", "5.2.2", date, 2, "", pb.Code_MESSAGE_NOT_FOUND},
+		{"JAVA", "5.2.2", "", brokers.AnyQueue, "", pb.Code_MESSAGE_NOT_FOUND},
+		{"JAVA", "5.2.2", "yesterday", brokers.AnyQueue, "", pb.Code_MESSAGE_NOT_FOUND},
+		{"JAVA", "5.2.2", "19691231T235959Z", brokers.AnyQueue, "", pb.Code_MESSAGE_NOT_FOUND},
+		{"JAVA", "5.2.2", date, brokers.AnyQueue, "forwarded", pb.Code_MESSAGE_NOT_FOUND},
+		{"JAVA", "5.2.2", date, brokers.AnyQueue, "via", pb.Code_MESSAGE_NOT_FOUND},
+		{"JAVA", "5.2.2", date, brokers.AnyQueue, "x-forwarded-for", pb.Code_MESSAGE_NOT_FOUND},
+		{"JAVA", "5.2.2", date, brokers.AnyQueue, "x-forwarded-proto", pb.Code_MESSAGE_NOT_FOUND},
+		{"JAVA", "5.2.2", date, brokers.AnyQueue, "x-real-ip", pb.Code_MESSAGE_NOT_FOUND},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newScript(t)
 			connection := new(session.Connection).Begin().Begin() // a telemetry stream and the receive
 			ctx := peer.NewContext(t.Context(), &peer.Peer{AuthInfo: connection})
-			ctx = s.clientWith(ctx, "x-mq-language", tt.language, "x-mq-client-version", tt.version)
+			headers := []string{"x-mq-language", tt.language, "x-mq-client-version", tt.version, "x-mq-date-time", tt.date}
+			if tt.forwardedBy != "" {
+				headers = append(headers, tt.forwardedBy, "any")
+			}
+			req := receiveRequest("attempt")
+			req.MessageQueue.Id = tt.queue
 
-			err := s.proxy.ReceiveMessage(receiveRequest("attempt"), &answerStream{ctx: ctx})
+			err := s.proxy.ReceiveMessage(req, &answerStream{ctx: s.clientWith(ctx, headers...)})
 			if code := convert.CodeOf(err); code != tt.want {
-				t.Errorf("%s %s gets %v, want %v", tt.language, tt.version, code, tt.want)
+				t.Errorf("%+v gets %v", tt, code)
 			}
 			(<-s.pops).ReplyCode(protocol.PollingTimeout, "")
 		})

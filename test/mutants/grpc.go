@@ -33,6 +33,11 @@ var grpcMutants = []mutant{
 		pkg: "proxy", test: "TestAPopThatIsForwardedAgainSupersedesItsFirstCopy",
 	},
 	{
+		name: "grpc-late-pop", what: "a pop that has waited in a partition frees the messages of its repetition",
+		file: "broker/internal/pop/lost_answers.go", is: "req.clientTime < last.clientTime", becomes: "req.clientTime == last.clientTime",
+		pkg: "proxy", test: "TestAPopThatWaitsInACutFreesNoMessageOfALaterReceive",
+	},
+	{
 		name: "grpc-abandoned-leases", what: "a pop that is given up during its commit keeps its leases",
 		file: "broker/internal/pop/superseded.go", is: "return isKnown && pop.isBefore", becomes: "return !isKnown && pop.isBefore",
 		pkg: "broker", test: "TestAPopThatIsSupersededWhileItsLeasesAreCommitted",

@@ -75,11 +75,12 @@ func (p *Service) ReceiveMessage(req *pb.ReceiveMessageRequest, stream pb.Messag
 // the same attempt can free, and a client names a new attempt after an empty answer. Ordered messages block others, so
 // for them it is enough that the client may repeat its attempt.
 //
-// A balancer may take the repetition to another proxy, whose pops do not supersede this one. If this pop arrived late,
-// it would then free the messages that the client has got from there.
+// A balancer may take the repetition to another proxy, whose pops do not supersede this one. If this pop arrives late,
+// only the client's time keeps it from freeing the messages that the client has got from there. A leader of 0.11
+// ignores that time, so a receive that has visibly passed a balancer does not fail either.
 func (r *receive) needsRepetition() bool {
 	switch {
-	case r.push == nil, r.lite, !r.push.isDirect():
+	case r.push == nil, r.lite, r.push.clientTime == 0, !r.push.isDirect():
 		return false
 	case r.push.isOrdered:
 		return !r.consumer.hidesLostAnswers()

@@ -126,6 +126,7 @@ func (r *receive) forPush(ctx context.Context, req *pb.ReceiveMessageRequest, le
 		attempt:      req.GetAttemptId(),
 		connection:   session.ConnectionOf(ctx),
 		isForwarded:  hasForwardingHeader(ctx),
+		clientTime:   clientTimeOf(ctx, queue.Id),
 		consumer:     s,
 		piecemeal:    s.keepsPartialAnswers(),
 		brokerGroups: brokerGroups,
