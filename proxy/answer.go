@@ -91,7 +91,7 @@ func (i *interceptor) answerStream(srv any, stream grpc.ServerStream, info *grpc
 		return serve(srv, stream) // serveSend calls answerUnary
 	}
 	defer session.ConnectionOf(stream.Context()).Begin().End()
-	s, err := i.sessions.Of(stream.Context())
+	s, err := i.sessionOfStream(stream.Context())
 	if err == nil {
 		defer i.sessions.Release(s)
 		_, err = i.guard(info.FullMethod, func() (any, error) {
@@ -106,6 +106,16 @@ func (i *interceptor) answerStream(srv any, stream grpc.ServerStream, info *grpc
 		return streamError(err)
 	}
 	return stream.SendMsg(failure(info.FullMethod, err))
+}
+
+// sessionOfStream gives up the check of credentials early enough for its error to reach the client.
+func (i *interceptor) sessionOfStream(ctx context.Context) (*session.Session, error) {
+	if _, hasDeadline := ctx.Deadline(); !hasDeadline {
+		return i.sessions.Of(ctx)
+	}
+	ctx, cancel := inTime(ctx, false)
+	defer cancel()
+	return i.sessions.Of(ctx)
 }
 
 // streamError returns the gRPC error that ends a telemetry stream. Clients wait a second and open another one.

@@ -102,20 +102,22 @@ func TestCredentialsAreCheckedAcrossAFailOver(t *testing.T) {
 
 func TestTheCheckOfCredentialsEndsWithoutBrokers(t *testing.T) {
 	for name, fault := range leaderFaults {
-		for _, timeout := range []time.Duration{brokers.RequestTimeout, time.Minute} {
-			t.Run(fmt.Sprint(name, "/", timeout), func(t *testing.T) {
-				bubble(t, 1, func(t *testing.T, c *cluster) {
-					ask := c.shopBehindProxy(timeout)
-					fault(c)
-					began := time.Now()
-					if status := ask(sendOrder, "shop-password"); !strings.Contains(status.GetMessage(), groupName) {
-						t.Errorf("got %v, want an error that names the broker group", status)
-					}
-					if took := time.Since(began); took > 2*brokers.RequestTimeout {
-						t.Errorf("the error came after %v", took)
-					}
+		for request, call := range map[string]signedCall{"send": sendOrder, "receive": receiveOrder} {
+			for _, timeout := range []time.Duration{brokers.RequestTimeout, time.Minute} {
+				t.Run(fmt.Sprint(name, "/", request, "/", timeout), func(t *testing.T) {
+					bubble(t, 1, func(t *testing.T, c *cluster) {
+						ask := c.shopBehindProxy(timeout)
+						fault(c)
+						began := time.Now()
+						if status := ask(call, "shop-password"); !strings.Contains(status.GetMessage(), groupName) {
+							t.Errorf("got %v, want an error that names the broker group", status)
+						}
+						if took := time.Since(began); took > 2*brokers.RequestTimeout {
+							t.Errorf("the error came after %v", took)
+						}
+					})
 				})
-			})
+			}
 		}
 	}
 }
