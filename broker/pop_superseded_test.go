@@ -59,13 +59,16 @@ func TestTheClientsTimeTellsARepetitionFromALatePop(t *testing.T) {
 		first, second int
 		isRepetition  bool
 	}{
-		"a later time":                 {5020, 5040, true},
-		"the same second":              {5020, 5020, true},
-		"an earlier time":              {5040, 5020, false},
-		"no time in the first":         {0, 5020, true},
-		"no time in the second":        {5020, 0, true},
-		"after the clock was set back": {1400, 1420, true},
-		"earlier, after such a change": {1420, 1400, false},
+		"a later time":                        {5020, 5040, true},
+		"the same second":                     {5020, 5020, true},
+		"an earlier time":                     {5040, 5020, false},
+		"a quarter of an hour earlier":        {5920, 5020, false},
+		"no time in the first":                {0, 5020, true},
+		"no time in the second":               {5020, 0, true},
+		"the clock goes back by an hour":      {5020, 1440, true},
+		"the clock goes back by half an hour": {5020, 3240, true},
+		"later, after a small step back":      {4400, 4420, true},
+		"earlier, after a small step back":    {4420, 4400, false},
 	} {
 		for _, ordered := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s/ordered:%v", name, ordered), func(t *testing.T) {

@@ -23,8 +23,8 @@ const (
 	FieldSequence = "raftmq.sequence"
 )
 
-// FieldClientTime in a pop is the time at which a push consumer has sent its receive, in Unix seconds by the client's own
-// clock and time zone. It orders the pops of one client that go through different proxies. RocketMQ ignores the field.
+// FieldClientTime in a pop is the time at which a push consumer has sent its receive, in Unix seconds by its own clock
+// and time zone. It orders the pops of one client that go through different proxies. RocketMQ ignores the field.
 const FieldClientTime = "raftmq.clientTime"
 
 // FieldAttemptID has PopMessageHeader.AttemptID. In a numbered POLLING_INFO, it names the attempt that is given up.
