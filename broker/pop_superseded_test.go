@@ -2,7 +2,6 @@ package broker
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -45,54 +44,4 @@ func TestAPopThatIsSupersededWhileItsLeasesAreCommitted(t *testing.T) {
 			})
 		}
 	}
-}
-
-// datedPop returns a pop of a push consumer that may have come through any proxy.
-func datedPop(ordered bool, attempt string, clientTime any) protocol.Fields {
-	return popFields("g", "T", "order", ordered, "onePerMessageGroup", true, "invisibleTime", 600_000, "pollTime", 2000,
-		protocol.FieldInstance, "one", "attemptId", attempt, protocol.FieldClientTime, clientTime)
-}
-
-func TestTheClientsTimeTellsARepetitionFromALatePop(t *testing.T) {
-	const earlierAnswer = 5000
-	for name, tt := range map[string]struct {
-		first, second int
-		isRepetition  bool
-	}{
-		"a later time":                        {5020, 5040, true},
-		"the same second":                     {5020, 5020, true},
-		"an earlier time":                     {5040, 5020, false},
-		"a quarter of an hour earlier":        {5920, 5020, false},
-		"no time in the first":                {0, 5020, true},
-		"no time in the second":               {5020, 0, true},
-		"the clock goes back by an hour":      {5020, 1440, true},
-		"the clock goes back by half an hour": {5020, 3240, true},
-		"later, after a small step back":      {4400, 4420, true},
-		"earlier, after a small step back":    {4420, 4400, false},
-	} {
-		for _, ordered := range []bool{false, true} {
-			t.Run(fmt.Sprintf("%s/ordered:%v", name, ordered), func(t *testing.T) {
-				three(t, func(t *testing.T, g *testGroup, leader int) {
-					g.send(leader, "T", 0, "", "creates the offsets", protocol.Success)
-					g.ack(leader, "g", "T", g.pop(leader, datedPop(ordered, "w", earlierAnswer))[0], protocol.Success)
-					g.send(leader, "T", 0, "", "a", protocol.Success)
-					g.wantPopped("the first pop", g.pop(leader, datedPop(ordered, "x", tt.first)), "a/0")
-
-					if again := g.pop(leader, datedPop(ordered, "x", tt.second)); (len(again) > 0) != tt.isRepetition {
-						t.Errorf("the second pop gets %d messages", len(again))
-					}
-				})
-			})
-		}
-	}
-}
-
-func TestAPopWithAnInvalidClientTimeIsRefused(t *testing.T) {
-	three(t, func(t *testing.T, g *testGroup, leader int) {
-		g.send(leader, "T", 0, "", "a", protocol.Success)
-		resp := g.call(leader, protocol.CodePopMessage, datedPop(false, "x", "noon"), nil)
-		if resp.Code == protocol.Success || !strings.Contains(resp.Remark, protocol.FieldClientTime) {
-			t.Errorf("got %d %q", resp.Code, resp.Remark)
-		}
-	})
 }

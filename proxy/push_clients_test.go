@@ -190,7 +190,7 @@ func TestAnUnansweredOrderedPopMakesTheClientRepeatItsAttempt(t *testing.T) {
 
 		req := pushReceive(1)
 		req.LongPollingTimeout = durationpb.New(consume.PollMax)
-		stream, err := app.ReceiveMessage(dated(java, time.Now()), req)
+		stream, err := app.ReceiveMessage(java, req)
 		c.sim.Must(err)
 		if first, err := stream.Recv(); first.GetStatus().GetCode() != pb.Code_PROXY_TIMEOUT {
 			t.Errorf("%v, %v", first, err)

@@ -16,6 +16,7 @@ import (
 	"github.com/raftmq/raftmq/proxy/internal/consume"
 	"github.com/raftmq/raftmq/proxy/internal/convert"
 	"github.com/raftmq/raftmq/proxy/internal/session"
+	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -34,17 +35,12 @@ func (c *cluster) dialWithTelemetry(ctx context.Context, member int) pb.Messagin
 	return app
 }
 
-// dated adds the header in which stock clients send their local time.
-func dated(ctx context.Context, now time.Time) context.Context {
-	return metadata.AppendToOutgoingContext(ctx, "x-mq-date-time", now.Format("20060102T150405Z"))
-}
-
 // pollAsJava returns the status and the number of messages with which a proxy answers req.
 func pollAsJava(ctx context.Context, app pb.MessagingServiceClient, req *pb.ReceiveMessageRequest) (code pb.Code, messages int) {
 	ctx, cancel := context.WithTimeout(ctx, javaDeadline)
 	defer cancel()
 	req.LongPollingTimeout = durationpb.New(javaPoll)
-	stream, err := app.ReceiveMessage(dated(ctx, time.Now()), req)
+	stream, err := app.ReceiveMessage(ctx, req)
 	for err == nil {
 		var element *pb.ReceiveMessageResponse
 		element, err = stream.Recv()
@@ -187,36 +183,30 @@ func (c *cluster) receiveAroundACut(t *testing.T, ordered bool, balancer string,
 }
 
 func TestAnUnansweredPopFailsOnlyTheReceivesThatWillBeRepeated(t *testing.T) {
-	const date = "20260131T235959Z"
 	for _, tt := range []struct {
 		language, version string
-		date              string
 		queue             int32
 		forwardedBy       string
 		want              pb.Code
 	}{
-		{"JAVA", "5.2.2", date, brokers.AnyQueue, "", pb.Code_PROXY_TIMEOUT},
-		{"PYTHON", "5.1.1", date, brokers.AnyQueue, "", pb.Code_PROXY_TIMEOUT},
-		{"HTTP", "1.0.8", date, brokers.AnyQueue, "", pb.Code_PROXY_TIMEOUT}, // Node
-		{"JAVA", "5.2.2", "2026-01-31T23:59:59.5+08:00", brokers.AnyQueue, "", pb.Code_PROXY_TIMEOUT},
-		{"JAVA", "5.0.7", date, brokers.AnyQueue, "", pb.Code_MESSAGE_NOT_FOUND},
-		{"GO", "5.1.4", date, brokers.AnyQueue, "", pb.Code_MESSAGE_NOT_FOUND},
-		{"RUST", "5.0.0", date, brokers.AnyQueue, "", pb.Code_MESSAGE_NOT_FOUND},
-		{"JAVA", "5.2.2", date, 2, "", pb.Code_MESSAGE_NOT_FOUND},
-		{"JAVA", "5.2.2", "", brokers.AnyQueue, "", pb.Code_MESSAGE_NOT_FOUND},
-		{"JAVA", "5.2.2", "yesterday", brokers.AnyQueue, "", pb.Code_MESSAGE_NOT_FOUND},
-		{"JAVA", "5.2.2", "19691231T235959Z", brokers.AnyQueue, "", pb.Code_MESSAGE_NOT_FOUND},
-		{"JAVA", "5.2.2", date, brokers.AnyQueue, "forwarded", pb.Code_MESSAGE_NOT_FOUND},
-		{"JAVA", "5.2.2", date, brokers.AnyQueue, "via", pb.Code_MESSAGE_NOT_FOUND},
-		{"JAVA", "5.2.2", date, brokers.AnyQueue, "x-forwarded-for", pb.Code_MESSAGE_NOT_FOUND},
-		{"JAVA", "5.2.2", date, brokers.AnyQueue, "x-forwarded-proto", pb.Code_MESSAGE_NOT_FOUND},
-		{"JAVA", "5.2.2", date, brokers.AnyQueue, "x-real-ip", pb.Code_MESSAGE_NOT_FOUND},
+		{"JAVA", "5.2.2", brokers.AnyQueue, "", pb.Code_PROXY_TIMEOUT},
+		{"PYTHON", "5.1.1", brokers.AnyQueue, "", pb.Code_PROXY_TIMEOUT},
+		{"HTTP", "1.0.8", brokers.AnyQueue, "", pb.Code_PROXY_TIMEOUT}, // Node
+		{"JAVA", "5.0.7", brokers.AnyQueue, "", pb.Code_MESSAGE_NOT_FOUND},
+		{"GO", "5.1.4", brokers.AnyQueue, "", pb.Code_MESSAGE_NOT_FOUND},
+		{"RUST", "5.0.0", brokers.AnyQueue, "", pb.Code_MESSAGE_NOT_FOUND},
+		{"JAVA", "5.2.2", 2, "", pb.Code_MESSAGE_NOT_FOUND},
+		{"JAVA", "5.2.2", brokers.AnyQueue, "forwarded", pb.Code_MESSAGE_NOT_FOUND},
+		{"JAVA", "5.2.2", brokers.AnyQueue, "via", pb.Code_MESSAGE_NOT_FOUND},
+		{"JAVA", "5.2.2", brokers.AnyQueue, "x-forwarded-for", pb.Code_MESSAGE_NOT_FOUND},
+		{"JAVA", "5.2.2", brokers.AnyQueue, "x-forwarded-proto", pb.Code_MESSAGE_NOT_FOUND},
+		{"JAVA", "5.2.2", brokers.AnyQueue, "x-real-ip", pb.Code_MESSAGE_NOT_FOUND},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newScript(t)
 			connection := new(session.Connection).Begin().Begin() // a telemetry stream and the receive
 			ctx := peer.NewContext(t.Context(), &peer.Peer{AuthInfo: connection})
-			headers := []string{"x-mq-language", tt.language, "x-mq-client-version", tt.version, "x-mq-date-time", tt.date}
+			headers := []string{"x-mq-language", tt.language, "x-mq-client-version", tt.version}
 			if tt.forwardedBy != "" {
 				headers = append(headers, tt.forwardedBy, "any")
 			}
@@ -227,7 +217,56 @@ func TestAnUnansweredPopFailsOnlyTheReceivesThatWillBeRepeated(t *testing.T) {
 			if code := convert.CodeOf(err); code != tt.want {
 				t.Errorf("%+v gets %v", tt, code)
 			}
-			(<-s.pops).ReplyCode(protocol.PollingTimeout, "")
+
+			pop := <-s.pops
+			if _, isUnconfirmed := pop.Ext.Get(protocol.FieldUnconfirmed); isUnconfirmed != (tt.want == pb.Code_PROXY_TIMEOUT) {
+				t.Errorf("%+v sends %v", tt, pop.Ext)
+			}
+			pop.ReplyCode(protocol.PollingTimeout, "")
+		})
+	}
+}
+
+func TestAReceiveEitherFailsOrConfirmsItsPop(t *testing.T) {
+	for _, tt := range []struct {
+		askedAfter time.Duration
+		confirms   bool
+		want       pb.Code
+	}{
+		{time.Millisecond, true, pb.Code_MESSAGE_NOT_FOUND},
+		{javaDeadline, false, pb.Code_PROXY_TIMEOUT},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newScript(t)
+			connection := new(session.Connection).Begin().Begin()
+			ctx := peer.NewContext(t.Context(), &peer.Peer{AuthInfo: connection})
+			ctx, cancel := context.WithTimeout(ctx, javaDeadline)
+			defer cancel()
+			ctx = s.clientWith(ctx, "x-mq-language", "JAVA", "x-mq-client-version", "5.2.2")
+			req := receiveRequest("attempt")
+			req.MessageQueue.Id = brokers.AnyQueue
+			req.LongPollingTimeout = durationpb.New(javaPoll)
+			done := make(chan error, 1)
+			go func() { done <- s.proxy.ReceiveMessage(req, &answerStream{ctx: ctx}) }()
+
+			first := <-s.pops
+			pass(tt.askedAfter)
+			first.Reply(&remoting.Command{Code: protocol.PollingTimeout, Ext: protocol.Fields{{Key: protocol.FieldNeedsConfirmation, Value: "true"}}})
+			if code := convert.CodeOf(<-done); code != tt.want {
+				t.Errorf("%+v gets %v", tt, code)
+			}
+
+			select {
+			case second := <-s.pops:
+				if _, isUnconfirmed := second.Ext.Get(protocol.FieldUnconfirmed); isUnconfirmed || !tt.confirms {
+					t.Errorf("%+v sends %v", tt, second.Ext)
+				}
+				second.ReplyCode(protocol.PollingTimeout, "")
+			case <-time.After(time.Second):
+				if tt.confirms {
+					t.Errorf("%+v sends no second pop", tt)
+				}
+			}
 		})
 	}
 }

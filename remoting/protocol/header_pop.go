@@ -23,9 +23,14 @@ const (
 	FieldSequence = "raftmq.sequence"
 )
 
-// FieldClientTime in a pop is the time at which a push consumer has sent its receive, in Unix seconds by its own clock
-// and time zone. It orders the pops of one client that go through different proxies. RocketMQ ignores the field.
-const FieldClientTime = "raftmq.clientTime"
+// A pop that repeats an attempt frees the messages of that attempt. So does one that only arrives late, when the client
+// is working on them. A proxy can therefore have a raftmq broker ask first. RocketMQ ignores the fields.
+const (
+	// FieldUnconfirmed in a pop keeps it from freeing any message.
+	FieldUnconfirmed = "raftmq.unconfirmed"
+	// FieldNeedsConfirmation in an empty response says that the pop would free messages without FieldUnconfirmed.
+	FieldNeedsConfirmation = "raftmq.needsConfirmation"
+)
 
 // FieldAttemptID has PopMessageHeader.AttemptID. In a numbered POLLING_INFO, it names the attempt that is given up.
 const FieldAttemptID = "attemptId"

@@ -34,7 +34,7 @@ var grpcMutants = []mutant{
 	},
 	{
 		name: "grpc-late-pop", what: "a pop that has waited in a partition frees the messages of its repetition",
-		file: "broker/internal/pop/lost_answers.go", is: "req.clientTime < last.clientTime", becomes: "req.clientTime == last.clientTime",
+		file: "proxy/internal/consume/repetition.go", is: "return wanted.Err()", becomes: "return nil",
 		pkg: "proxy", test: "TestAPopThatWaitsInACutFreesNoMessageOfALaterReceive",
 	},
 	{

@@ -259,6 +259,7 @@ func (sc *scanner) reserveLaneHead(b *batch, q *queue, lane uint32, limit int, o
 		prior := int32(lease.Deliveries)
 		if owned {
 			prior--
+			b.retakes = true
 		}
 		q.reservedOffsets[at] = true
 		dst = append(dst, candidate{at, lane, max(prior, 0), lease.Fence})

@@ -61,6 +61,7 @@ type batch struct {
 	awaitsFetch        bool   // archived messages that the scan selected are being fetched
 	redeliveryStalled  bool   // in the queue being scanned, the first redelivery cannot be read from the archive
 	released           bool   // reservations were released, so requests that scanned meanwhile have to be woken
+	retakes            bool   // the scan selected messages that the attempt of the request already holds
 	started            time.Time
 	messages           state.MessageReader // waits for the object store only in a peek
 	grant              *quota.Grant        // nil if no quota applies
@@ -148,6 +149,10 @@ func (h *handler) tryPop(req *request) (handled bool, err error) {
 	case found && req.notify:
 		h.releaseParts(b.parts)
 		b.respondHasMessage()
+		return true, nil
+	case b.retakes && req.isUnconfirmed:
+		h.releaseParts(b.parts)
+		req.askForConfirmation()
 		return true, nil
 	case found:
 		return true, h.proposeLeases(b)

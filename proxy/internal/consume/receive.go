@@ -37,6 +37,7 @@ func (p *Service) ReceiveMessage(req *pb.ReceiveMessageRequest, stream pb.Messag
 	}
 	s, take := r.consumer, r.takeForSimple
 	if r.push != nil {
+		r.isRepeatable = r.mayBeRepeated()
 		take = r.takeForPush
 		lost, oversize := s.leases.renewals.follow(r.push)
 		s.leases.giveBack(lost)
@@ -57,7 +58,7 @@ func (p *Service) ReceiveMessage(req *pb.ReceiveMessageRequest, stream pb.Messag
 		defer s.Registration.AddSubscription(stream.Context(), &pb.SubscriptionEntry{Topic: r.topic, Expression: req.FilterExpression})
 	}
 	switch {
-	case errors.Is(err, context.DeadlineExceeded) && r.needsRepetition():
+	case errors.Is(err, context.DeadlineExceeded) && r.failsIfUnanswered():
 		return convert.Refuse(pb.Code_PROXY_TIMEOUT, "broker group %s has not answered in time", r.broker)
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, errNoMessage), err == nil && len(messages) == 0:
 		return errNoMessage
@@ -69,23 +70,6 @@ func (p *Service) ReceiveMessage(req *pb.ReceiveMessageRequest, stream pb.Messag
 		return err
 	}
 	return r.answer(stream, messages)
-}
-
-// needsRepetition reports whether an unanswered pop must fail the receive. The pop may have leased messages, which only
-// the same attempt can free, and a client names a new attempt after an empty answer. Ordered messages block others, so
-// for them it is enough that the client may repeat its attempt.
-//
-// A balancer may take the repetition to another proxy, whose pops do not supersede this one. If this pop arrives late,
-// only the client's time keeps it from freeing the messages that the client has got from there. A leader of 0.11
-// ignores that time, so a receive that has visibly passed a balancer does not fail either.
-func (r *receive) needsRepetition() bool {
-	switch {
-	case r.push == nil, r.lite, r.push.clientTime == 0, !r.push.isDirect():
-		return false
-	case r.push.isOrdered:
-		return !r.consumer.hidesLostAnswers()
-	}
-	return r.consumer.repeatsFailedReceives()
 }
 
 // takeForSimple returns the messages for one answer to a consumer whose leases are not renewed.

@@ -42,6 +42,8 @@ type receive struct {
 	rotates  bool        // its client is a simple consumer with further topics
 	header   protocol.PopMessageHeader
 	fields   protocol.Fields // further header fields of its pops
+
+	isRepeatable bool // see mayBeRepeated
 }
 
 func newReceive(ctx context.Context, req *pb.ReceiveMessageRequest) (*receive, error) {
@@ -126,7 +128,6 @@ func (r *receive) forPush(ctx context.Context, req *pb.ReceiveMessageRequest, le
 		attempt:      req.GetAttemptId(),
 		connection:   session.ConnectionOf(ctx),
 		isForwarded:  hasForwardingHeader(ctx),
-		clientTime:   clientTimeOf(ctx, queue.Id),
 		consumer:     s,
 		piecemeal:    s.keepsPartialAnswers(),
 		brokerGroups: brokerGroups,

@@ -4,7 +4,6 @@ import (
 	"context"
 	"hash/maphash"
 	"strconv"
-	"time"
 
 	"github.com/raftmq/raftmq/proxy/internal/brokers"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -18,28 +17,10 @@ func (r *receive) appendNumber(ext protocol.Fields) protocol.Fields {
 	}
 	p := r.consumer.service
 	series := maphash.Comparable(p.seriesSeed, source{r.consumer.ID, r.push.group, r.push.assignment})
-	if r.push.clientTime != 0 {
-		ext = append(ext, protocol.Field{Key: protocol.FieldClientTime, Value: strconv.FormatInt(r.push.clientTime, 10)})
-	}
 	return append(ext,
 		protocol.Field{Key: protocol.FieldSeries, Value: strconv.FormatUint(series, 10)},
 		protocol.Field{Key: protocol.FieldSequence, Value: strconv.FormatUint(p.pops.Add(1), 10)},
 	)
-}
-
-// clientTimeOf returns protocol.FieldClientTime for a receive, or 0 if its date header is missing or invalid. It is 0
-// for a single queue too: the receives for several of those run side by side, so their order means nothing.
-func clientTimeOf(ctx context.Context, queue int32) int64 {
-	if queue != brokers.AnyQueue {
-		return 0
-	}
-	date := brokers.Header(ctx, "x-mq-date-time")
-	for _, layout := range []string{"20060102T150405Z", time.RFC3339} {
-		if sent, err := time.Parse(layout, date); err == nil {
-			return max(sent.Unix(), 0)
-		}
-	}
-	return 0
 }
 
 // supersedePop keeps messages from a pop whose answer a stopping proxy will not see. Closing the connection is not

@@ -1,0 +1,68 @@
+package broker
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/raftmq/raftmq/remoting"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+// confirmedPop returns a pop of a push consumer that may have come through any proxy.
+func confirmedPop(ordered bool, attempt string) protocol.Fields {
+	return popFields("g", "T", "order", ordered, "onePerMessageGroup", true, "invisibleTime", 600_000, "pollTime", 2000,
+		protocol.FieldInstance, "one", "attemptId", attempt)
+}
+
+func unconfirmedPop(ordered bool, attempt string) protocol.Fields {
+	return confirmedPop(ordered, attempt).Set(protocol.FieldUnconfirmed, "true")
+}
+
+func asksForConfirmation(resp *remoting.Command) bool {
+	_, asks := resp.Ext.Get(protocol.FieldNeedsConfirmation)
+	return asks && resp.Code == protocol.PollingTimeout && len(resp.Body) == 0
+}
+
+func TestOnlyAConfirmedPopFreesTheMessagesOfItsAttempt(t *testing.T) {
+	for _, tt := range []struct {
+		name    string
+		ordered bool
+		between func(g *testGroup, leader int) (next int)
+	}{
+		{"unordered", false, sameLeader},
+		{"ordered", true, sameLeader},
+		{"after the answer to a later attempt", true, answerALaterAttempt},
+		{"at a new leader", true, (*testGroup).replaceLeader},
+	} {
+		for _, isConfirmed := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s/confirmed:%v", tt.name, isConfirmed), func(t *testing.T) {
+				three(t, func(t *testing.T, g *testGroup, leader int) {
+					g.send(leader, "T", 0, "", "a", protocol.Success)
+					held := g.pop(leader, unconfirmedPop(tt.ordered, "x"))
+					g.wantPopped("the first pop", held, "a/0")
+					leader = tt.between(g, leader)
+
+					resp := g.call(leader, protocol.CodePopMessage, unconfirmedPop(tt.ordered, "x"), nil)
+					if !asksForConfirmation(resp) {
+						t.Fatalf("the unconfirmed pop gets %d %v", resp.Code, resp.Ext)
+					}
+
+					if !isConfirmed {
+						g.wantPopped("another attempt", g.pop(leader, unconfirmedPop(tt.ordered, "z")), "")
+						g.ack(leader, "g", "T", held[0], protocol.Success)
+					} else if again := g.pop(leader, confirmedPop(tt.ordered, "x")); len(again) != 1 {
+						t.Errorf("the confirmed pop gets %d messages", len(again))
+					}
+				})
+			})
+		}
+	}
+}
+
+func sameLeader(_ *testGroup, leader int) int { return leader }
+
+func answerALaterAttempt(g *testGroup, leader int) int {
+	g.send(leader, "T", 1, "", "b", protocol.Success)
+	g.wantPopped("the later attempt", g.pop(leader, unconfirmedPop(true, "y")), "b/0")
+	return leader
+}
