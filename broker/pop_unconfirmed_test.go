@@ -3,6 +3,7 @@ package broker
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -65,4 +66,30 @@ func answerALaterAttempt(g *testGroup, leader int) int {
 	g.send(leader, "T", 1, "", "b", protocol.Success)
 	g.wantPopped("the later attempt", g.pop(leader, unconfirmedPop(true, "y")), "b/0")
 	return leader
+}
+
+func TestAPopThatNeedsConfirmationUsesNoQuota(t *testing.T) {
+	const rate = 5
+	three(t, func(t *testing.T, g *testGroup, leader int) {
+		admin := g.withTenants(leader)
+		shop := g.tenant("shop")
+		pop := func(ext protocol.Fields) *remoting.Command {
+			return shop.call(leader, protocol.CodePopMessage, ext.Set("consumerGroup", "billing").Set("topic", "orders"), nil)
+		}
+		for i := range rate {
+			shop.store(leader, "orders", "a", "__SHARDINGKEY", fmt.Sprint(i))
+		}
+		pop(confirmedPop(true, "x"))
+		shop.store(leader, "orders", "b", "__SHARDINGKEY", "other")
+		pop(confirmedPop(true, "y"))
+		admin.setQuota(leader, "Group:billing", "consumeMessages", rate)
+		g.pass(5 * time.Second)
+
+		if resp := pop(unconfirmedPop(true, "x")); !asksForConfirmation(resp) {
+			t.Fatalf("the unconfirmed pop gets %d %v", resp.Code, resp.Ext)
+		}
+		if again := decodePopped(t, pop(confirmedPop(true, "x"))); len(again) != rate {
+			t.Errorf("the confirmed pop gets %d messages", len(again))
+		}
+	})
 }

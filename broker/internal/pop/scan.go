@@ -139,6 +139,12 @@ func (h *handler) tryPop(req *request) (handled bool, err error) {
 		started:   time.Now(),
 	}
 	err = h.scanQueues(b, queues)
+	if b.retakes && req.isUnconfirmed {
+		grant.Settle(0, 0)
+		h.releaseParts(b.parts)
+		req.askForConfirmation()
+		return true, nil
+	}
 	grant.Settle(b.messageCount(), len(b.body))
 
 	found := len(b.body) > 0
@@ -149,10 +155,6 @@ func (h *handler) tryPop(req *request) (handled bool, err error) {
 	case found && req.notify:
 		h.releaseParts(b.parts)
 		b.respondHasMessage()
-		return true, nil
-	case b.retakes && req.isUnconfirmed:
-		h.releaseParts(b.parts)
-		req.askForConfirmation()
 		return true, nil
 	case found:
 		return true, h.proposeLeases(b)
