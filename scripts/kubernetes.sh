@@ -233,7 +233,7 @@ step_upgrade() {
   local before
   before=$(secrets)
   step_clients
-  measured 'upgrade from 0.9' upgrade_chart_and_image
+  measured 'upgrade' upgrade_chart_and_image
   [ "$(raftmq_in_pod version)" = "$(raftmq version)" ] || fail "the pods run another release"
   [ "$(secrets)" = "$before" ] || fail "the secrets have changed"
 }
@@ -253,7 +253,7 @@ step_template() {
   await raftmq_in_pod topic create orders -c /etc/raftmq/cluster.yaml
   before=$(secrets)
   step_clients
-  measured 'sync 0.9 values' sync_old_values
+  measured 'sync old values' sync_old_values
   [ "$(secrets)" = "$before" ] || fail "the secrets have changed"
   k get secret raftmq -o yaml | grep Prune=false
   has_nodes 4
