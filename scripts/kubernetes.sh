@@ -22,6 +22,9 @@ cd "$work/release"
 export PATH=$work/bin:$PATH
 
 fail() { echo "FAILED: $*" >&2; exit 1; }
+if [[ " ${steps[*]} " = *" tier "* ]] && ! command -v weed >/dev/null; then
+  fail "the step tier needs SeaweedFS: put its program weed into PATH"
+fi
 . "$root/scripts/lib/page.sh"
 . "$root/scripts/kubernetes/clients.sh"
 . "$root/scripts/kubernetes/faults.sh"
