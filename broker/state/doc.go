@@ -22,7 +22,7 @@
 //	leases*.go     pop leases; waiting.go: pending half and scheduled messages; both are kept in blocks of queue offsets (blocks.go)
 //	catalog.go     the cluster catalog and a broker group's copy of it, as opaque records
 //	dedup.go       the index of idempotent sends
-//	archive.go     what the object store holds of the log, and who owns it
+//	archive.go     what the object store holds of the log, and who owns it; archive_commands.go: the commands that change it
 //	checkpoint.go  freeze (on the Apply goroutine) ─► fsync of log and queues ─► state.db ─► image at a boundary ─► removal of log
 //	checkpoint_cost.go  when a periodic checkpoint waits, because it would write more than the log
 //	database.go    state.db (bbolt): a transaction is a checkpoint with the applied index inside

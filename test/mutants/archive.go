@@ -31,12 +31,12 @@ var archiveMutants = []mutant{
 	},
 	{
 		name: "deposed-leader-archives", what: "a record is committed after a later leader may have deleted its objects",
-		file: "broker/state/archive.go", is: "term == e.Term && ", becomes: "",
+		file: "broker/state/archive_commands.go", is: "term == e.Term && ", becomes: "",
 		pkg: "broker/state", test: "TestArchiveHasNoGapsAndHoldsTheLog",
 	},
 	{
 		name: "archive-with-a-gap", what: "an interval is accepted although the one before it is not archived",
-		file: "broker/state/archive.go", is: "iv.After == a.Boundary && iv.Start == a.End && ", becomes: "",
+		file: "broker/state/archive_commands.go", is: "iv.After == a.Boundary && iv.Start == a.End && ", becomes: "",
 		pkg: "broker/state", test: "TestArchiveHasNoGapsAndHoldsTheLog",
 	},
 	{
