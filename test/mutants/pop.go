@@ -4,7 +4,7 @@ package main
 var popMutants = []mutant{
 	{
 		name: "pop-filter-sleeps", what: "an ordered receive does not search again after it has skipped filtered messages",
-		file: "broker/internal/pop/scan.go", is: "return len(part.candidates) > 0 && len(part.Passed) > 0", becomes: "return false",
+		file: "broker/internal/pop/batch.go", is: "return len(part.candidates) > 0 && len(part.Passed) > 0", becomes: "return false",
 		pkg: "broker", test: "TestPopSkipsALongRunOfFilteredMessages",
 	},
 	{
@@ -14,7 +14,7 @@ var popMutants = []mutant{
 	},
 	{
 		name: "pop-lanes-outdated", what: "messages that were popped without order are in no message group afterwards",
-		file: "broker/internal/pop/scan.go", is: "q.lanes.outdated = true", becomes: "q.lanes.outdated = false",
+		file: "broker/internal/pop/batch.go", is: "q.lanes.outdated = true", becomes: "q.lanes.outdated = false",
 		pkg: "broker", test: "TestMessagesInFlightWhenAGroupBecomesOrdered",
 	},
 	{

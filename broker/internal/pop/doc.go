@@ -17,9 +17,10 @@
 // # Flow
 //
 // A pop is validated (handle_pop.go), and its consumer group is given offsets if it has none (initial_offsets.go). A
-// scan (scan.go) then reserves (queue.go) and reads messages; ordered queues and retry topics are scanned by lane
-// (lanes.go, lanes_scan.go, retry_topic.go). The leases are proposed, and the response follows when they are applied
-// (response.go). A pop that finds nothing is parked (long_polls.go) until a message is appended, settled or released,
+// scan (scan.go) then reserves (queue.go) messages and reads them into a batch (batch.go); ordered queues and retry
+// topics are scanned by lane (lanes.go, lanes_scan.go, retry_topic.go). The leases are proposed, and the response
+// follows when they are applied (response.go).
+// A pop that finds nothing is parked (long_polls.go) until a message is appended, settled or released,
 // a lease expires, or an offset is reset. Package lease ends and changes leases, with the help of ack.go. Peeks and
 // notifications scan without leasing (peek.go).
 // A pop that is over quota waits in package quota before it scans (quota.go). Archived messages are fetched in the
