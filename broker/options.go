@@ -113,6 +113,9 @@ type Options struct {
 
 	// AdminLogin admits the admin requests of super users instead of those from certain addresses. Reload applies it.
 	AdminLogin bool
+	// NodeSettings are values, by configuration key, that the surrounding process applies. The broker only records an
+	// event when Reload changes one.
+	NodeSettings map[string]string
 
 	// RocketMQMetrics gets the metrics of a RocketMQ 5 broker. It must not be the registry of Metrics. Optional.
 	RocketMQMetrics prometheus.Registerer
@@ -256,6 +259,8 @@ func (o *Options) config() *settings.Config {
 		BrokerGroups: o.Catalog.Groups, ClusterID: o.Catalog.ClusterID, AccessControl: o.Catalog.AccessControl, StaleUsersMax: o.Catalog.StaleUsersMax,
 		LightQueuesMax: min(o.LightQueuesMax, light.QueuesMax), LightQueueIdle: o.LightQueueIdle,
 		HasTier: o.Tier.Store != nil, LocalRetention: o.Tier.LocalRetention, RetentionUndo: o.RetentionUndo, FeatureLevelMax: o.FeatureLevelMax,
+		AdminLogin:   o.AdminLogin,
+		NodeSettings: o.NodeSettings,
 	}
 }
 
@@ -277,8 +282,9 @@ type TransactionTiming struct {
 }
 
 // Reload applies the options that can change while the broker runs: AutoCreateGroup, FollowerReads, HotBytes, MessageBytesMax, AdminAllow, DedupWindow,
-// Retention, RetentionUndo, RetentionBytes, DiskFreeMin, KeepUnread, DeleteAt, FeatureLevelMax, BrokerHosts, NameServers if there are any, and,
-// for the same Catalog.Group, all of Catalog but its Secret. It also learns ClientViews, and the other members' Advertised.
+// Retention, RetentionUndo, RetentionBytes, DiskFreeMin, KeepUnread, DeleteAt, FeatureLevelMax, BrokerHosts, NameServers if there are any,
+// AdminLogin, NodeSettings, and, for the same Catalog.Group, all of Catalog but its Secret. It also learns ClientViews,
+// and the other members' Advertised.
 // It ignores the other fields of o. If it returns an error, nothing has changed.
 func (b *Broker) Reload(o Options) error {
 	b.reloading.Lock()
@@ -289,6 +295,8 @@ func (b *Broker) Reload(o Options) error {
 	next.RetentionUndo, next.FeatureLevelMax = o.RetentionUndo, o.FeatureLevelMax
 	next.Retention, next.RetentionBytes, next.DiskFreeMin, next.DeleteAt = o.Retention, o.RetentionBytes, o.DiskFreeMin, o.DeleteAt
 	next.KeepUnread = o.KeepUnread
+	next.AdminLogin = o.AdminLogin
+	next.NodeSettings = o.NodeSettings
 	if o.Catalog.Group == next.Catalog.Group {
 		o.Catalog.Secret, o.Catalog.Secrets = next.Catalog.Secret, next.Catalog.Secrets
 		next.Catalog = o.Catalog

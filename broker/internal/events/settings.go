@@ -24,6 +24,7 @@ var reloadable = []struct {
 	key   string
 	value func(o *settings.Config) any
 }{
+	{"admin.require_login", func(o *settings.Config) any { return o.AdminLogin }},
 	{"admin.stale_users_max", func(o *settings.Config) any { return o.StaleUsersMax }},
 	{"admin.allow", func(o *settings.Config) any { return o.AdminAllow }},
 	{"group.auto_create", func(o *settings.Config) any { return o.AutoCreateGroup }},
@@ -42,15 +43,24 @@ var reloadable = []struct {
 
 // RecordReload records the options that a reload of the configuration file changed. It records nothing if none changed.
 func (rec *Recorder) RecordReload(before, now *settings.Config) {
-	var all []string
+	if all := reloaded(before, now); len(all) > 0 {
+		rec.Record(SettingsChanged, "changed", strings.Join(all, " "), "by", "the configuration file")
+	}
+}
+
+// reloaded returns key=value for each recorded setting that differs.
+func reloaded(before, now *settings.Config) (all []string) {
 	for _, r := range reloadable {
 		if was, is := fmt.Sprint(r.value(before)), fmt.Sprint(r.value(now)); was != is {
 			all = append(all, r.key+"="+is)
 		}
 	}
-	if len(all) > 0 {
-		rec.Record(SettingsChanged, "changed", strings.Join(all, " "), "by", "the configuration file")
+	for _, key := range slices.Sorted(maps.Keys(now.NodeSettings)) {
+		if is := now.NodeSettings[key]; is != before.NodeSettings[key] {
+			all = append(all, key+"="+is)
+		}
 	}
+	return all
 }
 
 func whenFull(o *settings.Config) any {

@@ -37,6 +37,8 @@ type Config struct {
 	PullsParkedMax int
 	StaleUsersMax  time.Duration
 	AdminAllow     []string
+	AdminLogin     bool
+	NodeSettings   map[string]string
 
 	BoundaryBytes  int64
 	Retention      time.Duration

@@ -2,6 +2,7 @@ package process
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"net"
 	"net/netip"
@@ -81,6 +82,7 @@ func brokerOptions(c *config.Config, g *config.Broker, node string) (broker.Opti
 		PullsParkedMax:    g.Limits.ParkedPulls,
 		AdminAllow:        c.Admin.Allow,
 		AdminLogin:        c.Admin.RequireLogin,
+		NodeSettings:      nodeSettings(c),
 		BrokerHosts:       hosts,
 		BoundaryBytes:     int64(g.Store.BoundarySize),
 		Retention:         g.Store.KeepFor(),
@@ -121,6 +123,15 @@ func (p *process) followBrokerHosts(ctx context.Context) error {
 		return names
 	})
 	return nil
+}
+
+// nodeSettings are the reloadable keys that decide who may connect or create a cluster, and that no broker applies.
+func nodeSettings(c *config.Config) map[string]string {
+	return map[string]string{
+		"admin.anonymous_clients": fmt.Sprint(c.Admin.AnonymousClients),
+		"bootstrap":               fmt.Sprint(c.Bootstrap),
+		"tls.plain_clients":       fmt.Sprint(c.TLS.PlainClients),
+	}
 }
 
 // catalogOptions name the first broker group of the cluster file, which holds the catalog. A machine without a member of that group may lack its secret.
