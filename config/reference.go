@@ -31,7 +31,8 @@ Flags override environment variables, which override the file. Every key outside
 in a variable with ` + "`;`" + `. ` + "`NAMESRV_ADDR`" + ` is used only if the file does not set ` + "`namesrv.addrs`" + `. An unknown ` + "`RAFTMQ_…`" + ` variable is an error, unless the file refers to it,
 Kubernetes sets it for a service, or the commands read it (` + "`RAFTMQ_TLS_CA`" + `, ` + "`RAFTMQ_TLS_CERT`" + `, ` + "`RAFTMQ_TLS_KEY`" + `, ` + "`RAFTMQ_SERVER_TOPICS`" + `, ` + "`RAFTMQ_SERVER_GROUPS`" + `, ` + "`RAFTMQ_HEALTH_DIR`" + `).
 
-[The cluster file](cluster-file.md) has an example, and the keys with which broker groups share their members and settings.
+[Deployment](../deploy/README.md#the-cluster-file) has an example in both formats. Its top-level keys ` + "`nodes`" + ` and ` + "`defaults`" + ` belong to
+[the compact form](#the-compact-form).
 This page is generated from ` + "`config/config.go`" + ` and ` + "`config/reference_guide.txt`" + `.
 `
 

@@ -18,7 +18,7 @@ var (
 // TestManualQuotesTheExamples requires each block of application code to be consecutive lines of a file that
 // test/compat/v5 or test/manual runs. TestTranslationsKeepInStep extends this to the Chinese pages.
 func TestManualQuotesTheExamples(t *testing.T) {
-	for page, blocksMin := range map[string]int{"docs/tutorial.md": 2, "docs/clients.md": 2, "docs/java-examples.md": 3, "docs/login.md": 1} {
+	for page, blocksMin := range map[string]int{"docs/tutorial.md": 2, "docs/clients.md": 2, "examples/java/README.md": 3} {
 		blocks := programBlock.FindAllStringSubmatch(readPage(t, page), -1)
 		if len(blocks) < blocksMin {
 			t.Errorf("%s has %d blocks of code, want at least %d", page, len(blocks), blocksMin)

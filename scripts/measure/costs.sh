@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures what each node of three broker groups on three nodes uses under the typical loads of docs/sizing.md. One consumer group reads every message.
+# Measures what each node of three broker groups on three nodes uses under the typical loads of deploy/README.md. One consumer group reads every message.
 # Disk writes and network traffic are a third of those of the whole disk and the loopback interface.
 #
 #   scripts/measure/costs.sh [ROUNDS [SECONDS]]   default: 3 rounds of 5 s for each load

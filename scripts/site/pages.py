@@ -12,7 +12,7 @@ from mkdocs.structure.files import File, InclusionLevel
 from pygments.lexers.shell import BashSessionLexer
 
 ROOT = Path(__file__).resolve().parents[2]
-PATTERNS = ["README*.md", "CHANGELOG.md", "deploy/README*.md", "examples/README*.md", "docs/*.md", "docs/pictures/*"]
+PATTERNS = ["README*.md", "CHANGELOG.md", "deploy/README*.md", "examples/README*.md", "examples/java/README.md", "docs/*.md", "docs/pictures/*"]
 INDEX = "docs/README.md"
 OLD_RELEASES = "docs/older-upgrades.md"  # reached by links, but neither in the navigation nor in the search
 

@@ -9,9 +9,9 @@
 // Package transcript describes the blocks and the comparison. Where the prose says that the consumer prints
 // `received …`, the run waits for that line. A consumer and "raftmq server" keep running, as in a second terminal.
 //
-// Each page gets an empty directory and a dev cluster of real processes. The commands run as they are written, so the
-// default ports must be free. TEST_BINARY names the program; otherwise it is built. The pages with Java need Java 17
-// and Maven.
+// Each page, or each part of a long one, gets an empty directory and a dev cluster of real processes. The commands run
+// as they are written, so the default ports must be free. TEST_BINARY names the program; otherwise it is built.
+// The pages with Java need Java 17 and Maven.
 //
 // Pages run one after the other, on one goroutine. A session owns its directory and its processes, and removes both.
 package main

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/raftmq/raftmq/test/harness"
@@ -36,39 +37,61 @@ const (
 // pages has every page with a transcript, and the command that starts the cluster that the page assumes.
 // A page without one starts its own, or needs none.
 var pages = map[string]string{
-	"README.md":                    devUp,
-	"docs/apply.md":                devUp,
+	"README.md":               devUp,
+	"docs/apply.md":           devUp,
+	"docs/backup.md":          devUp + " --tier" + createTopic + sixOrders + archived + backedUp,
+	"docs/bench.md":           devUp + twoReports,
+	"docs/clients.md":         "",
+	"docs/cluster.md":         devUp + createTopic,
+	"docs/compaction.md":      devUp,
+	"docs/failover.md":        devUp + createTopic,
+	"docs/grpc.md":            devUp,
+	"docs/http-api.md":        devUp + createTopic,
+	"docs/install.md":         "",
+	"docs/light-queues.md":    devUp + " && openssl rand -hex 16 >password && raftmq user create shop --password-file password",
+	"docs/lite-topics.md":     devUp,
+	"docs/messaging.md":       devUp + createTopic + sixOrders + consumed + deadLetter,
+	"docs/migration.md":       devUp + " && " + oldCluster + createTopic + sixOrders,
+	"docs/monitoring.md":      devUp,
+	"docs/mqadmin.md":         devUp,
+	"docs/nodes.md":           devUp + " --nodes 5",
+	"docs/operations.md":      devUp + createTopic + sixOrders + consumed,
+	"docs/priorities.md":      devUp,
+	"docs/quotas.md":          devUp + createTopic + " && raftmq group create billing",
+	"docs/recovery.md":        devUp + createTopic + ` && raftmq topic produce orders -m "order 1015" && raftmq cluster status`,
+	"docs/resize.md":          devUp + " --shared-nodes",
+	"docs/rocketmq.md":        "",
+	"docs/security.md":        devUp + authority,
+	"docs/standby.md":         devUp + " --tier" + createTopic + sixOrders + archived + backedUp + emptied,
+	"docs/static-topics.md":   devUp + " --shared-nodes",
+	"docs/tier.md":            devUp + " --tier" + createTopic + sixOrders + archived,
+	"docs/troubleshooting.md": devUp,
+	"docs/tutorial.md":        "",
+	"docs/upgrades.md":        devUp,
+	"examples/java/README.md": devUp,
+}
+
+// parts has the headings at which a page starts anew, in an empty directory, and the command that starts that cluster.
+var parts = map[string]string{
+	"docs/clients.md## Test your application": "",
+}
+
+// releasedPages is like pages, for the pages of the last release that have been merged into others since.
+var releasedPages = map[string]string{
 	"docs/backup.md":               devUp + " --tier" + createTopic + sixOrders + archived + backedUp,
-	"docs/bench.md":                devUp + twoReports,
 	"docs/cluster.md":              devUp + createTopic,
 	"docs/compaction.md":           devUp,
-	"docs/failover.md":             devUp + createTopic,
-	"docs/grpc.md":                 devUp,
-	"docs/http-api.md":             devUp + createTopic,
 	"docs/install.md":              "",
 	"docs/java-examples.md":        devUp,
 	"docs/light-queues.md":         devUp + " && openssl rand -hex 16 >password && raftmq user create shop --password-file password",
 	"docs/lite-topics.md":          devUp,
 	"docs/login.md":                "",
-	"docs/messaging.md":            devUp + createTopic + sixOrders + consumed + deadLetter,
-	"docs/migration.md":            devUp + " && " + oldCluster + createTopic + sixOrders,
-	"docs/monitoring.md":           devUp,
-	"docs/mqadmin.md":              devUp,
 	"docs/nodes.md":                devUp + " --nodes 5",
-	"docs/operations.md":           devUp + createTopic + sixOrders + consumed,
 	"docs/priorities.md":           devUp,
 	"docs/quotas.md":               devUp + createTopic + " && raftmq group create billing",
-	"docs/recovery.md":             devUp + createTopic + ` && raftmq topic produce orders -m "order 1015" && raftmq cluster status`,
 	"docs/resize.md":               devUp + " --shared-nodes",
-	"docs/rocketmq.md":             "",
-	"docs/security.md":             devUp + authority,
-	"docs/standby.md":              devUp + " --tier" + createTopic + sixOrders + archived + backedUp + emptied,
 	"docs/static-topics.md":        devUp + " --shared-nodes",
 	"docs/testing-applications.md": "",
-	"docs/tier.md":                 devUp + " --tier" + createTopic + sixOrders + archived,
-	"docs/troubleshooting.md":      devUp,
-	"docs/tutorial.md":             "",
-	"docs/upgrades.md":             devUp,
 }
 
 // isGolden reports whether a page is a file of testdata, which starts its own cluster.
@@ -103,7 +126,7 @@ func run(names []string, record, released bool) error {
 	var failures []error
 	for _, name := range names {
 		fmt.Println("===", name)
-		s := &session{binary: binary, recording: record, released: released, piped: isGolden(name)}
+		s := session{binary: binary, recording: record, released: released, piped: isGolden(name)}
 		if err := runPage(ctx, s, name); err != nil {
 			failures = append(failures, fmt.Errorf("%s: %w", name, err))
 		}
@@ -111,8 +134,11 @@ func run(names []string, record, released bool) error {
 	return errors.Join(failures...)
 }
 
-func runPage(ctx context.Context, s *session, name string) (err error) {
+func runPage(ctx context.Context, s session, name string) error {
 	start, known := pages[name]
+	if !known && s.released {
+		start, known = releasedPages[name]
+	}
 	if !known && !isGolden(name) {
 		return errors.New("not a page with a transcript")
 	}
@@ -120,29 +146,61 @@ func runPage(ctx context.Context, s *session, name string) (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, s.close()) }()
-	if err := s.open(ctx, start); err != nil {
-		return err
-	}
-	position := 0
-	for _, b := range transcript.Blocks(string(text)) {
-		if err := awaitReceipts(ctx, s, text[position:b.Start]); err != nil {
+	for _, p := range split(name, string(text), start) {
+		if err := runPart(ctx, s, name, string(text), p); err != nil {
 			return err
 		}
-		if err := runBlock(ctx, s, name, b); err != nil {
+	}
+	return nil
+}
+
+// part is the text [first, end) of a page, which runs on the cluster of one start command.
+type part struct {
+	first, end int
+	start      string
+}
+
+// split divides a page at the headings of parts.
+func split(name, text, start string) []part {
+	all := []part{{start: start}}
+	position := 0
+	for line := range strings.Lines(text) {
+		if next, begins := parts[name+strings.TrimSpace(line)]; begins {
+			all = append(all, part{first: position, start: next})
+		}
+		position += len(line)
+		all[len(all)-1].end = position
+	}
+	return all
+}
+
+func runPart(ctx context.Context, s session, name, text string, p part) (err error) {
+	defer func() { err = errors.Join(err, s.close()) }()
+	if err := s.open(ctx, p.start); err != nil {
+		return err
+	}
+	position := p.first
+	for _, b := range transcript.Blocks(text) {
+		if b.Start < p.first || b.Start >= p.end {
+			continue
+		}
+		if err := awaitReceipts(ctx, &s, text[position:b.Start]); err != nil {
+			return err
+		}
+		if err := runBlock(ctx, &s, name, b); err != nil {
 			return err
 		}
 		position = b.End
 	}
-	return awaitReceipts(ctx, s, text[position:])
+	return awaitReceipts(ctx, &s, text[position:p.end])
 }
 
 // receipt matches a line that the consumer in the second terminal must print.
 var receipt = regexp.MustCompile("prints `(received [^`]+)`")
 
-func awaitReceipts(ctx context.Context, s *session, prose []byte) error {
-	for _, match := range receipt.FindAllSubmatch(prose, -1) {
-		if err := s.awaitReceipt(ctx, string(match[1])); err != nil {
+func awaitReceipts(ctx context.Context, s *session, prose string) error {
+	for _, match := range receipt.FindAllStringSubmatch(prose, -1) {
+		if err := s.awaitReceipt(ctx, match[1]); err != nil {
 			return err
 		}
 	}

@@ -15,7 +15,7 @@ import (
 func TestEveryTranscriptIsRun(t *testing.T) {
 	t.Chdir("../..")
 	found := 0
-	for _, pattern := range []string{"*.md", "*/*.md", "docs/*/*.md"} {
+	for _, pattern := range []string{"*.md", "*/*.md", "docs/*/*.md", "examples/*/*.md"} {
 		names, _ := filepath.Glob(pattern) // the patterns are valid
 		for _, name := range names {
 			text, err := os.ReadFile(name)
@@ -35,5 +35,19 @@ func TestEveryTranscriptIsRun(t *testing.T) {
 	}
 	if found != len(pages) {
 		t.Errorf("%d pages have a transcript, but %d are listed", found, len(pages))
+	}
+}
+
+func TestEveryPartHasItsHeading(t *testing.T) {
+	t.Chdir("../..")
+	for key := range parts {
+		page, heading, _ := strings.Cut(key, "#")
+		text, err := os.ReadFile(page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(string(text), "\n#"+heading+"\n") {
+			t.Errorf("%s has no heading #%s", page, heading)
+		}
 	}
 }

@@ -68,6 +68,9 @@ func Blocks(text string) (all []Block) {
 // IsTranscript reports whether the block shows output.
 func (b Block) IsTranscript() bool { return b.language == "console" }
 
+// HasCommands reports whether the block is for a shell, and not a file, a formula or a program.
+func (b Block) HasCommands() bool { return b.IsTranscript() || b.language == "sh" }
+
 // Commands returns the commands of a transcript, or every line of another block.
 func (b Block) Commands() (all []Command) {
 	for line := range strings.Lines(b.Text) {

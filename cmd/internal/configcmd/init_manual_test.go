@@ -39,7 +39,8 @@ func textOf(t *testing.T, file string) string {
 }
 
 func TestAnnotatedClusterFilesAreThoseOfConfigInit(t *testing.T) {
-	for format, page := range map[string]string{"hcl": "docs/cluster-file.md", "yaml": "deploy/secure.yaml"} {
+	for _, shown := range [][2]string{{"hcl", "deploy/README.md"}, {"yaml", "deploy/README.md"}, {"yaml", "deploy/secure.yaml"}} {
+		format, page := shown[0], shown[1]
 		file := initFile(t, format, "--secure", "--folders")
 		written := textOf(t, file)
 		want, err := config.Load(config.Source{File: file})

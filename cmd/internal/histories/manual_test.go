@@ -155,7 +155,7 @@ func readBlocks(t *testing.T) map[string]block {
 			t.Fatal(err)
 		}
 		for _, b := range transcript.Blocks(string(text)) {
-			if transcript.NeedsMachines(page, b.Heading) {
+			if b.HasCommands() && transcript.NeedsMachines(page, b.Heading) {
 				count[b.Heading]++
 				blocks[fmt.Sprint(b.Heading, " ", count[b.Heading])] = block{b, page}
 			}
