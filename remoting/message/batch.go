@@ -14,7 +14,8 @@ import (
 //	16 i32  body length, body
 //	   i16  properties length, properties
 //
-// Magic and CRC are written 0 by every client and ignored by RocketMQ. Source: MessageDecoder#encodeMessage.
+// Magic and CRC are written 0 by every client. Like RocketMQ, the decoder ignores them, and the size too, which EMQX's client
+// counts without the field itself. Source: MessageDecoder#encodeMessage, MessageExtEncoder#encode.
 const batchFixedSize = 22
 
 // BatchPart is one message of a client batch (code 320).
@@ -25,7 +26,7 @@ type BatchPart struct {
 }
 
 // DecodeBatch decodes the body of a batch send. Bodies of parts alias body. At most max parts; more are ErrTooMany. An empty body
-// has no parts. ErrTruncated and ErrMalformed name the part, counted from 0.
+// has no parts. ErrTruncated names the part, counted from 0.
 func DecodeBatch(body []byte, max int) ([]BatchPart, error) {
 	var parts []BatchPart
 	for rest := body; len(rest) > 0; {
@@ -52,22 +53,14 @@ func FirstOfBatch(body []byte) BatchPart {
 
 func decodePart(b []byte) (p BatchPart, size int, err error) {
 	r := reader{src: b}
-	total := r.int32()
-	switch {
-	case r.err != nil || int64(total) > int64(len(b)):
-		return p, 0, ErrTruncated
-	case total < batchFixedSize:
-		return p, 0, ErrMalformed
-	}
-	r.src = b[:total]
-	r.take(8)
+	r.take(12)
 	p.Flag = r.int32()
 	p.Body = r.take(int(r.int32()))
 	p.Properties = r.text(int(int16(r.uint16())))
-	if r.err != nil || r.pos != len(r.src) {
-		return BatchPart{}, 0, ErrMalformed
+	if r.err != nil {
+		return BatchPart{}, 0, r.err
 	}
-	return p, int(total), nil
+	return p, r.pos, nil
 }
 
 // AppendBatchPart appends one message to the body of a batch send. Properties longer than PropertiesMax panic.

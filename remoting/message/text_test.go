@@ -1,6 +1,7 @@
 package message
 
 import (
+	"encoding/binary"
 	"errors"
 	"net/netip"
 	"reflect"
@@ -104,6 +105,26 @@ func TestBatchGolden(t *testing.T) {
 			}
 		},
 		func(b []byte) { DecodeBatch(b, 9) })
+}
+
+func TestBatchIgnoresTheSizesOfItsMessages(t *testing.T) {
+	want := []BatchPart{{Flag: 7, Properties: "TAGS\x01A", Body: []byte("one")}, {Body: []byte("two")}}
+	for name, size := range map[string]func(exact int) int{
+		"without the field itself, as EMQX counts": func(exact int) int { return exact - 4 },
+		"zero":      func(int) int { return 0 },
+		"negative":  func(int) int { return -1 },
+		"too large": func(exact int) int { return exact + 1000 },
+	} {
+		var batch []byte
+		for _, part := range want {
+			encoded := AppendBatchPart(nil, part)
+			binary.BigEndian.PutUint32(encoded, uint32(size(len(encoded))))
+			batch = append(batch, encoded...)
+		}
+		if got, err := DecodeBatch(batch, 2); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: %+v, %v", name, got, err)
+		}
+	}
 }
 
 func FuzzDecodeBatch(f *testing.F) {
