@@ -3,9 +3,7 @@ package protocol
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"regexp"
 
 	"github.com/raftmq/raftmq/remoting/protocol/fastjson"
 )
@@ -42,19 +40,3 @@ func orEmptyMap[K comparable, V any](m map[K]V) map[K]V {
 	}
 	return m
 }
-
-// unmarshalQuoted is json.Unmarshal for an object whose numbers and booleans may be in quotes, as fastjson allows.
-func unmarshalQuoted(b []byte, v any) error {
-	for {
-		err := json.Unmarshal(b, v)
-		wrong, ok := errors.AsType[*json.UnmarshalTypeError](err)
-		var fields map[string]json.RawMessage
-		if !ok || json.Unmarshal(b, &fields) != nil || !quotedScalar.Match(fields[wrong.Field]) {
-			return err
-		}
-		fields[wrong.Field] = bytes.Trim(fields[wrong.Field], `"`)
-		b = encode(fields)
-	}
-}
-
-var quotedScalar = regexp.MustCompile(`^"(0|-?[1-9]\d*|true|false)"$`)

@@ -1,6 +1,10 @@
 package protocol
 
-import "encoding/json"
+import (
+	"encoding/json"
+
+	"github.com/raftmq/raftmq/remoting/protocol/fastjson"
+)
 
 // SubscriptionGroupConfig is one subscription group: the body of code 200 and of the answer to code 352.
 // Source: SubscriptionGroupConfig.
@@ -43,7 +47,7 @@ func (c SubscriptionGroupConfig) MarshalJSON() ([]byte, error) {
 // UnmarshalJSON leaves what is missing at its default.
 func (c *SubscriptionGroupConfig) UnmarshalJSON(b []byte) error {
 	p := plainGroupConfig(DefaultSubscriptionGroupConfig(""))
-	if err := unmarshalQuoted(b, &p); err != nil {
+	if err := fastjson.UnmarshalStandard(b, &p); err != nil {
 		return err
 	}
 	*c = SubscriptionGroupConfig(p)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"github.com/raftmq/raftmq/remoting/protocol/fastjson"
 )
 
 // HeartbeatData is the body of code 34. Source: HeartbeatData.
@@ -122,34 +124,8 @@ func (s SubscriptionData) MarshalJSON() ([]byte, error) {
 }
 
 func (s *SubscriptionData) UnmarshalJSON(b []byte) error {
-	var p struct {
-		plainSubscription
-		CodeSet    []json.RawMessage `json:"codeSet"`
-		SubVersion json.RawMessage   `json:"subVersion"`
-	}
-	if err := json.Unmarshal(b, &p); err != nil {
-		return err
-	}
-	*s = SubscriptionData(p.plainSubscription)
-	for _, raw := range p.CodeSet {
-		code, err := integer(raw, 32)
-		if err != nil {
-			return err
-		}
-		s.CodeSet = append(s.CodeSet, int32(code))
-	}
-	var err error
-	s.SubVersion, err = integer(p.SubVersion, 64)
-	return err
-}
-
-// integer reads a number or a string with one; absent and null are 0.
-func integer(raw json.RawMessage, bits int) (int64, error) {
-	text := unquoted(raw)
-	if text == "" {
-		return 0, nil
-	}
-	return strconv.ParseInt(text, 10, bits)
+	*s = SubscriptionData{}
+	return fastjson.UnmarshalStandard(b, (*plainSubscription)(s))
 }
 
 // unquoted is the text of a scalar; null is empty.

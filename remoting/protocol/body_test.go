@@ -201,7 +201,7 @@ func TestHeartbeatVariations(t *testing.T) {
 			t.Errorf("%s: %+v, %v", in, got, err)
 		}
 	}
-	for _, bad := range []string{``, `[]`, `{"consumerDataSet":[{"consumeType":7}]}`, `{"consumerDataSet":[{"subscriptionDataSet":[{"codeSet":["x"]}]}]}`,
+	for _, bad := range []string{``, `[1]`, `{"consumerDataSet":[{"consumeType":7}]}`, `{"consumerDataSet":[{"subscriptionDataSet":[{"codeSet":["x"]}]}]}`,
 		`{"consumerDataSet":[{"subscriptionDataSet":[{"subVersion":"99999999999999999999"}]}]}`, `{"consumerDataSet":` + strings.Repeat("[", 100)} {
 		if err := new(HeartbeatData).Decode([]byte(bad)); err == nil {
 			t.Errorf("%.60s decodes", bad)

@@ -1,5 +1,7 @@
 package protocol
 
+import "github.com/raftmq/raftmq/remoting/protocol/fastjson"
+
 // DataVersion identifies a version of a broker's topic table. StateVersion is the Raft term (design D19).
 type DataVersion struct {
 	Counter      int64 `json:"counter"`
@@ -36,7 +38,7 @@ func (c TopicConfig) MarshalJSON() ([]byte, error) {
 // UnmarshalJSON leaves what is missing at RocketMQ's default.
 func (c *TopicConfig) UnmarshalJSON(b []byte) error {
 	p := plainTopicConfig{Perm: PermRead | PermWrite, ReadQueueNums: 16, WriteQueueNums: 16}
-	if err := unmarshalQuoted(b, &p); err != nil {
+	if err := fastjson.UnmarshalStandard(b, &p); err != nil {
 		return err
 	}
 	*c = TopicConfig(p)

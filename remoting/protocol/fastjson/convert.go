@@ -1,6 +1,7 @@
 package fastjson
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -32,21 +33,23 @@ func (l Limits) withDefaults(input int) Limits {
 	return l
 }
 
-// Unmarshal decodes src into v as encoding/json does, after Standard.
+// Unmarshal decodes src into v: it is Standard, followed by UnmarshalStandard.
 func Unmarshal(src []byte, v any, l Limits) error {
 	std, err := Standard(src, l)
 	if err != nil {
 		return err
 	}
-	if err := json.Unmarshal(std, v); err != nil {
+	if err := UnmarshalStandard(std, v); err != nil {
 		return fmt.Errorf("%w: %w", ErrSyntax, err)
 	}
 	return nil
 }
 
 // Standard returns src as standard JSON. A key that is an object becomes a string with that object's text. Space around
-// the value is allowed, anything else after it is not. Errors wrap ErrSyntax or ErrLimit.
+// the value is allowed, and so is the NUL that ends a C string; anything else after it is not. Errors wrap ErrSyntax or
+// ErrLimit.
 func Standard(src []byte, l Limits) ([]byte, error) {
+	src = bytes.TrimRight(src, "\x00")
 	c := converter{src: src, limits: l.withDefaults(len(src)), out: make([]byte, 0, len(src)+len(src)/8)}
 	c.value()
 	c.space()

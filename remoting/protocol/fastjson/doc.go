@@ -10,7 +10,8 @@
 // [Standard] copies values from input to output (convert.go), rewriting on the way what is not standard: keys that are
 // numbers, bare words or whole objects (a MessageQueue as the key of a map), single quotes, fastjson's escapes
 // (text.go), a comma before a closing bracket, NaN, and {"$ref":"$.path"}, which stands for a value printed before and is
-// replaced by a copy of it (ref.go). [Unmarshal] decodes the result into a Go value.
+// replaced by a copy of it (ref.go). [Unmarshal] decodes the result into a Go value, and converts values that have
+// another type than their field, such as a number in quotes (coerce.go).
 //
 // # Invariants
 //
