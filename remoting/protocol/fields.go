@@ -1,5 +1,7 @@
 package protocol
 
+import "strings"
+
 // Field is one entry of a command's extFields. Values travel as text.
 type Field struct{ Key, Value string }
 
@@ -26,6 +28,9 @@ func (f Fields) Set(key, value string) Fields {
 	}
 	return append(f, Field{key, value})
 }
+
+// IsTrue reads the value of a boolean field. Java writes true, and C++ clients write 1, which RocketMQ misreads as false.
+func IsTrue(value string) bool { return value == "1" || strings.EqualFold(value, "true") }
 
 // Header is a typed request or response header: the fields of one code.
 type Header interface {

@@ -1,9 +1,6 @@
 package protocol
 
-import (
-	"strconv"
-	"strings"
-)
+import "strconv"
 
 // SendMessageHeader is the header of a send: codes 10 and 324 with the long names (V1), 310, 320 and 325 with letters (V2).
 // Source: SendMessageRequestHeader, SendMessageRequestHeaderV2.
@@ -59,11 +56,11 @@ func (h *SendMessageHeader) Decode(f Fields) error {
 		case "j", "reconsumeTimes":
 			h.ReconsumeTimes, ok = parseInt32(value)
 		case "k", "unitMode":
-			h.UnitMode = strings.EqualFold(value, "true")
+			h.UnitMode = IsTrue(value)
 		case "l", "maxReconsumeTimes":
 			h.MaxReconsumeTimes, ok = parseInt32(value)
 		case "m", "batch":
-			h.Batch = strings.EqualFold(value, "true")
+			h.Batch = IsTrue(value)
 		case "n", "bname":
 			h.BrokerName = value
 		}

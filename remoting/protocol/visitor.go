@@ -1,9 +1,6 @@
 package protocol
 
-import (
-	"strconv"
-	"strings"
-)
+import "strconv"
 
 // visitor walks the fields of a header in either direction, so that each header names its fields once. It reads from in,
 // or appends to out when writing. The first field that is missing or does not parse is kept in err.
@@ -97,7 +94,7 @@ func (v *visitor) number(key string, p *int64, absent int64, bits int, needed bo
 	}
 }
 
-// bool is true only for the text true in any case, as Java reads it. The value absent is not written.
+// bool is read with IsTrue. The value absent is not written.
 func (v *visitor) bool(key string, p *bool, absent bool) {
 	if v.writing {
 		if *p != absent {
@@ -107,7 +104,7 @@ func (v *visitor) bool(key string, p *bool, absent bool) {
 	}
 	*p = absent
 	if t, _ := v.in.Get(key); t != "" {
-		*p = strings.EqualFold(t, "true")
+		*p = IsTrue(t)
 	}
 }
 
