@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
+
+	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 const (
@@ -32,6 +34,7 @@ type cacheKey struct {
 	topic   string
 	network netip.Prefix // see clientNetwork
 	doors   int          // follower aliases per broker group
+	bareIDs bool         // see remoting.Command.NeedsBareBrokerIDs
 }
 
 // cacheVersion identifies the inputs of a response that come from the NameServer's state.
@@ -70,6 +73,9 @@ func (c *responseCache) find(key cacheKey, version cacheVersion) response {
 func (c *responseCache) encode(r response) []byte {
 	if r.body == nil {
 		r.body = r.data.Encode()
+		if r.key.bareIDs {
+			r.body = protocol.WithBareBrokerIDs(r.body)
+		}
 		c.put(r.key, r.cacheEntry)
 	}
 	return r.body

@@ -14,7 +14,7 @@ import (
 
 func init() {
 	serves(
-		rule{code: protocol.CodeGetBrokerClusterInfo, class: protocol.Public, handle: (*Server).clusterInfo},
+		rule{code: protocol.CodeGetBrokerClusterInfo, class: protocol.Public, handle: (*Server).clusterInfo, note: "The keys of brokerAddrs are quoted, except for lua-resty-rocketmq"},
 		rule{code: protocol.CodeGetBrokerMemberGroup, class: protocol.Public, handle: (*Server).memberGroup},
 		rule{code: protocol.CodeGetAllTopicListFromNameServer, class: protocol.Public, handle: (*Server).allTopics},
 		rule{code: protocol.CodeGetTopicsByCluster, class: protocol.Public, handle: (*Server).clusterTopics},
@@ -31,17 +31,18 @@ func init() {
 
 func (s *Server) clusterInfo(r *remoting.Request) (*remoting.Command, error) {
 	r.Conn.SetValue(aTool{})
-	found, ext := findClusterInfo(s, askerOf(r))
+	found, ext := findClusterInfo(s, askerOf(r), r.NeedsBareBrokerIDs())
 	return &remoting.Command{Ext: ext, Body: s.cache.encode(found)}, nil
 }
 
 // findClusterInfo is the part of request 106 that needs s.mu.
-func findClusterInfo(s *Server, asker netip.Addr) (found response, ext protocol.Fields) {
+func findClusterInfo(s *Server, asker netip.Addr, bareIDs bool) (found response, ext protocol.Fields) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	t := s.mu.table
 	groups := t.live("")
-	found = s.cache.find(cacheKey{code: protocol.CodeGetBrokerClusterInfo, network: clientNetwork(groups, asker)}, cacheVersion{revision: t.index.groupsRevision})
+	key := cacheKey{code: protocol.CodeGetBrokerClusterInfo, network: clientNetwork(groups, asker), bareIDs: bareIDs}
+	found = s.cache.find(key, cacheVersion{revision: t.index.groupsRevision})
 	if found.body == nil {
 		info := protocol.ClusterInfo{BrokerAddrTable: make(map[string]protocol.BrokerData, len(groups)), ClusterAddrTable: map[string][]string{}}
 		for _, g := range groups {

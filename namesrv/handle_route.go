@@ -7,12 +7,12 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// Code 105. Source: ClientRequestProcessor#getRouteInfoByTopic. Differences: integer keys are always quoted, which every
-// client reads; "not ready" is answered only after an empty start, for topics that are unknown or may miss a group (expiry.go).
+// Code 105. Source: ClientRequestProcessor#getRouteInfoByTopic. Differences: broker ids are quoted for all but the clients
+// that cannot read that; "not ready" is answered only after an empty start, for topics that are unknown or may miss a group (expiry.go).
 
 func init() {
 	serves(
-		rule{code: protocol.CodeGetRouteInfoByTopic, class: protocol.Public, handle: (*Server).route, note: "The keys of brokerAddrs are always quoted"},
+		rule{code: protocol.CodeGetRouteInfoByTopic, class: protocol.Public, handle: (*Server).route, note: "The keys of brokerAddrs are quoted, except for rocketmq-client-go and lua-resty-rocketmq"},
 	)
 }
 
@@ -24,7 +24,7 @@ func (s *Server) route(r *remoting.Request) (*remoting.Command, error) {
 		return nil, err
 	}
 	s.dismissIfStranded(r.Conn, h.Topic)
-	found, err := findRoute(s, h.Topic, askerOf(r), s.opts.doorsFor(r, h.Topic))
+	found, err := findRoute(s, h.Topic, askerOf(r), s.opts.doorsFor(r, h.Topic), r.NeedsBareBrokerIDs())
 	if err != nil {
 		return nil, err
 	}
@@ -32,11 +32,17 @@ func (s *Server) route(r *remoting.Request) (*remoting.Command, error) {
 }
 
 // findRoute is the part of a route request that needs s.mu. A cached route needs no check of readiness: it passed one, and readiness never ends.
-func findRoute(s *Server, topic string, asker netip.Addr, doors int) (response, error) {
+func findRoute(s *Server, topic string, asker netip.Addr, doors int, bareIDs bool) (response, error) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	t, name := s.mu.table, protocol.GroupOf(topic)
-	key := cacheKey{code: protocol.CodeGetRouteInfoByTopic, topic: topic, network: clientNetwork(t.index.groupsOf(name), asker), doors: doors}
+	key := cacheKey{
+		code:    protocol.CodeGetRouteInfoByTopic,
+		topic:   topic,
+		network: clientNetwork(t.index.groupsOf(name), asker),
+		doors:   doors,
+		bareIDs: bareIDs,
+	}
 	version := cacheVersion{revision: t.index.revisionOf(name)}
 	if s.opts.OrderTopicConf {
 		version.orderConf = s.kv.orderConf(topic)

@@ -28,6 +28,8 @@ type Command struct {
 	Body      []byte
 	Serialize SerializeType
 
+	hasLuaLanguage bool // a JSON header has luaLanguage; Language is then Other
+
 	// Written, if not nil, is called when the socket has taken a large Body, whose memory may then be used again. It is not called for a small one, nor if the
 	// connection ends first.
 	Written func()

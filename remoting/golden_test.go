@@ -89,7 +89,7 @@ func TestJSONHeaderAsWeEmitIt(t *testing.T) {
 		want string
 	}{
 		{Command{Code: 105, Version: 479, Opaque: 3, Ext: protocol.Fields{{Key: "topic", Value: "a\x01\"\\é\xff"}}},
-			`{"code":105,"extFields":{"topic":"a\u0001\"\\é` + "\uFFFD" + `"},"flag":0,"language":"JAVA","opaque":3,"version":479}`},
+			`{"code":105,"extFields":{"topic":"a\u0001\"\\é` + "\uFFFD" + `"},"flag":0,"language":"JAVA","opaque":3,"serializeTypeCurrentRPC":"JSON","version":479}`},
 		{Command{Code: 1, Version: 479, Flag: 1, Opaque: -1, Remark: "line\nline", Language: protocol.NodeJS},
 			`{"code":1,"extFields":{},"flag":1,"language":"NODE_JS","opaque":-1,"remark":"line\u000aline","version":479}`},
 	}

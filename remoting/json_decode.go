@@ -32,7 +32,7 @@ func decodeJSON(s string, c *Command) error {
 		}
 		seen |= bit
 	}
-	if d.peek() != 0 || d.i != len(d.s) {
+	if d.peek() != 0 || strings.TrimLeft(d.s[d.i:], "\x00") != "" { // a C string may be sent with its end
 		d.fail("text after the header")
 	}
 	if d.bad != "" {
@@ -57,7 +57,7 @@ func (d *jsonDecoder) field(key string, c *Command) uint {
 		c.Code = d.int32()
 		return 1
 	case "language":
-		c.Language = d.language()
+		c.Language, c.hasLuaLanguage = d.language()
 		return 2
 	case "version":
 		c.Version = d.int32()
@@ -79,10 +79,12 @@ func (d *jsonDecoder) field(key string, c *Command) uint {
 	return 0
 }
 
-// extFields reads an object of scalars, or null.
+// extFields reads an object, or what clients write for an empty one: null, "" or [].
 func (d *jsonDecoder) extFields(room protocol.Fields) protocol.Fields {
-	if d.peek() == 'n' {
-		d.literal()
+	if ch := d.peek(); ch == 'n' || ch == '"' || ch == '[' {
+		if none := strings.Join(strings.Fields(d.raw()), ""); none != "null" && none != `""` && none != "[]" {
+			d.fail("want {")
+		}
 		return room
 	}
 	ext := extBuilder{fields: room}
@@ -148,7 +150,7 @@ func (d *jsonDecoder) more(closing byte, n int) bool {
 	return false
 }
 
-// text reads a scalar as text; ok is false for null.
+// text reads a value as text; ok is false for null. An object or array is kept as it was written.
 func (d *jsonDecoder) text() (value string, ok bool) {
 	switch d.peek() {
 	case '"':
@@ -156,8 +158,17 @@ func (d *jsonDecoder) text() (value string, ok bool) {
 	case 'n':
 		d.literal()
 		return "", false
+	case '{', '[':
+		return d.raw(), true
 	}
 	return d.literal(), true
+}
+
+// raw reads any value and returns it as it was written.
+func (d *jsonDecoder) raw() string {
+	start := d.i
+	d.skip()
+	return d.s[start:d.i]
 }
 
 // int32 reads an integer of 32 bits, also in quotes; null is 0.
@@ -184,15 +195,15 @@ func (d *jsonDecoder) int32() int32 {
 }
 
 // language reads a name, or an ordinal as old clients send it; null and what we do not know is Other.
-func (d *jsonDecoder) language() protocol.Language {
+func (d *jsonDecoder) language() (l protocol.Language, isLua bool) {
 	quoted := d.peek() == '"'
 	t, _ := d.text()
 	if !quoted {
 		if n, err := strconv.ParseUint(t, 10, 8); err == nil && n <= uint64(protocol.NodeJS) {
-			return protocol.Language(n)
+			return protocol.Language(n), false
 		}
 	}
-	return protocol.LanguageOf(t)
+	return protocol.LanguageOf(t), t == luaLanguage
 }
 
 // literal reads a number, true, false or null and returns its text.

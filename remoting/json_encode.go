@@ -3,6 +3,8 @@ package remoting
 import (
 	"strconv"
 	"unicode/utf8"
+
+	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // appendJSON appends a JSON header: values of extFields are strings, keys stand in
@@ -26,12 +28,19 @@ func appendJSON(dst []byte, c *Command) []byte {
 	dst = append(dst, `,"flag":`...)
 	dst = strconv.AppendInt(dst, int64(c.Flag), 10)
 	dst = append(dst, `,"language":"`...)
-	dst = append(dst, c.Language.String()...)
+	if c.hasLuaLanguage {
+		dst = append(dst, luaLanguage...)
+	} else {
+		dst = append(dst, c.Language.String()...)
+	}
 	dst = append(dst, `","opaque":`...)
 	dst = strconv.AppendInt(dst, int64(c.Opaque), 10)
 	if c.Remark != "" {
 		dst = append(dst, `,"remark":`...)
 		dst = appendQuoted(dst, c.Remark)
+	}
+	if c.Language == protocol.Java { // as all our responses are; several Rust clients cannot decode one without this key
+		dst = append(dst, `,"serializeTypeCurrentRPC":"JSON"`...)
 	}
 	dst = append(dst, `,"version":`...)
 	dst = strconv.AppendInt(dst, int64(c.Version), 10)

@@ -402,7 +402,7 @@ func TestRN7_InFlightStopsTheReading(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				parked := make(chan *Request, 100)
 				p := newPeer(t, ServerOptions{Handler: HandlerFunc(func(r *Request) { parked <- r }), Limits: limits})
-				req := Command{Flag: FlagOneway, Ext: protocol.Fields{{Key: "key", Value: "value"}}} // a frame of 95 bytes
+				req := Command{Flag: FlagOneway, Language: protocol.Go, Ext: protocol.Fields{{Key: "key", Value: "value"}}} // a frame of 93 bytes
 				go p.send(req, req, req, req, req)
 				synctest.Wait()
 				for want := 3; want <= 5; want++ {

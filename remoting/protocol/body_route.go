@@ -25,8 +25,8 @@ type TopicRouteData struct {
 	QueueDatas        []QueueData         `json:"queueDatas"`
 }
 
-// Encode prints standard JSON, compact and with quoted broker ids, which every client reads: the Go client splits the text
-// of brokerAddrs at commas and colons by hand.
+// Encode prints standard JSON, and compact: the Go client splits the text of brokerAddrs at commas and colons by hand. See
+// also WithBareBrokerIDs.
 func (d TopicRouteData) Encode() []byte {
 	d.BrokerDatas, d.QueueDatas = orEmpty(d.BrokerDatas), orEmpty(d.QueueDatas)
 	d.FilterServerTable = orEmptyMap(d.FilterServerTable)
