@@ -14,8 +14,8 @@ const (
 // body through protocol.WithBareBrokerIDs. The Go client before 2.1.2 reads every quoted id as 0, and the Lua client
 // finds no master among quoted ids.
 //
-// RocketMQ decides by the version alone. This function recognizes those two clients instead, so that every other program
-// gets standard JSON, whatever version it announces.
+// RocketMQ decides by the version alone. This function recognizes those two clients instead, so that every other
+// program gets standard JSON, whatever version it announces.
 func (c *Command) NeedsBareBrokerIDs() bool {
 	if standard, _ := c.Ext.Get("acceptStandardJsonOnly"); protocol.IsTrue(standard) {
 		return false

@@ -29,7 +29,8 @@ func (f Fields) Set(key, value string) Fields {
 	return append(f, Field{key, value})
 }
 
-// IsTrue reads the value of a boolean field. Java writes true, and C++ clients write 1, which RocketMQ misreads as false.
+// IsTrue reads the value of a boolean field. Java writes true, and C++ clients write 1, which RocketMQ reads as
+// false.
 func IsTrue(value string) bool { return value == "1" || strings.EqualFold(value, "true") }
 
 // Header is a typed request or response header: the fields of one code.

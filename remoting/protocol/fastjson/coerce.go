@@ -40,7 +40,8 @@ func UnmarshalStandard(src []byte, v any) error {
 	return json.Unmarshal(coerced, v)
 }
 
-// coerce returns a decoded JSON value in the form that a Go value of type t needs. It leaves alone what it cannot convert.
+// coerce returns a decoded JSON value in the form that a Go value of type t needs. It leaves alone what it cannot
+// convert.
 func coerce(value any, t reflect.Type) any {
 	for t != nil && t.Kind() == reflect.Pointer {
 		t = t.Elem()
