@@ -55,7 +55,7 @@ var refusedSends = []refusedSend{
 	{why: "the topic is the retry topic (%RETRY%) of a consumer group that does not exist", elsewhere: true, topic: "%RETRY%nobody", code: protocol.TopicNotExist},
 	{why: "the topic is an internal topic of the broker", topic: "SCHEDULE_TOPIC_XXXX", code: protocol.NoPermission},
 	{why: "it is a half message or a scheduled message, and a member runs a release that does not support them", err: ingest.ErrNotEnabled},
-	{why: "its user or its topic is over [quota](quotas.md)", err: rpc.ErrOverQuota},
+	{why: "its user or its topic is over [quota](security.md#quotas)", err: rpc.ErrOverQuota},
 	{why: "its delivery time is beyond `delay.max`", properties: "TIMER_DELAY_SEC\x019999999\x02", code: protocol.MessageIllegal},
 	{why: "a numeric header field is not a number", more: []any{"e", "two"}, code: protocol.SystemError},
 	{why: "the topic name is invalid", topic: "a/b", code: protocol.InvalidParameter},

@@ -75,7 +75,7 @@ prepare_builds() {
 }
 
 single_node() {
-  page=$root/docs/install.md
+  page=$root/docs/tutorial.md
   cd clone
   follow "Run a container" 1
   expect ^healthy health raftmq
@@ -128,7 +128,7 @@ leader() { docker compose exec "$1" raftmq cluster status -c /etc/raftmq/cluster
 
 compose_cluster() {
   local client victim stored pids=() mounts=() path
-  page=$root/README.md
+  page=$root/docs/tutorial.md
   cd clone && cp ../bin/raftmq .
   ./raftmq dev up --nodes 3 --timeout 2m
   docker rmi --no-prune raftmq # Compose builds it
@@ -311,7 +311,7 @@ ip link add lan up type bridge
 ip address add 10.0.0.1/24 dev lan
 iptables -P FORWARD ACCEPT 2>/dev/null || LD_LIBRARY_PATH=$ENGINE_LIBRARIES iptables -P FORWARD ACCEPT # for the machines on the bridge
 echo "Docker $(docker version -f '{{.Server.Version}}'), $(docker compose version)"
-page=$root/docs/install.md
+page=$root/docs/tutorial.md
 follow "Get the image without Docker Hub" 1
 mkdir bin && docker cp "$(docker create raftmq):/raftmq" bin/ && clean
 [[ ! $parts =~ single_node|compose ]] || prepare_builds

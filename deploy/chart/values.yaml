@@ -67,7 +67,7 @@ tier:
   credentials: ""        # web-identity or instance-role, instead of the keys in that Secret
   serviceAccountName: "" # a ServiceAccount of yours that is bound to the role
 
-# The pods stay empty until raftmq cluster promote restores the cluster of tier.prefix onto them (docs/standby.md). They count as ready while they wait.
+# The pods stay empty until raftmq cluster promote restores the cluster of tier.prefix onto them (docs/backup.md). They count as ready while they wait.
 # After a promotion, upgrade with standby=false and config.bootstrap=false.
 standby: false
 

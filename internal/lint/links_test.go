@@ -75,6 +75,32 @@ func TestPrintedAddressesExist(t *testing.T) {
 	}
 }
 
+// releasedAddresses are the pages that the programs, alerts, charts and consoles of earlier releases name. Users read
+// those messages beside the newest manual, so a page that moves leaves a link behind.
+var releasedAddresses = []string{
+	"docs/apply.md",
+	"docs/bench.md",
+	"docs/compat.md",
+	"docs/configuration.md",
+	"docs/failover.md",
+	"docs/internals/threats.md",
+	"docs/kubernetes.md",
+	"docs/migration.md",
+	"docs/monitoring.md",
+	"docs/older-upgrades.md#expanded-variables",
+	"docs/rocketmq.md",
+	"docs/security.md",
+	"docs/standby.md",
+	"docs/threats.md",
+	"docs/tier.md",
+}
+
+func TestReleasedAddressesExist(t *testing.T) {
+	for _, address := range releasedAddresses {
+		checkAddress(t, "an earlier release", address)
+	}
+}
+
 // checkAddress fails unless address, a path from the repository's root with an optional #heading, exists.
 func checkAddress(t *testing.T, namedBy, address string) {
 	t.Helper()

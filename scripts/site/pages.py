@@ -14,7 +14,8 @@ from pygments.lexers.shell import BashSessionLexer
 ROOT = Path(__file__).resolve().parents[2]
 PATTERNS = ["README*.md", "CHANGELOG.md", "deploy/README*.md", "examples/README*.md", "examples/java/README.md", "docs/*.md", "docs/pictures/*"]
 INDEX = "docs/README.md"
-OLD_RELEASES = "docs/older-upgrades.md"  # reached by links, but neither in the navigation nor in the search
+# Old releases, and the addresses that they print, are neither in the navigation nor in the search.
+OLD_RELEASES = {"docs/older-upgrades.md", "docs/monitoring.md", "docs/standby.md", "docs/threats.md"}
 
 LINK = re.compile(r"\]\(([^)#\s]+)(#[^)\s]*)?\)")
 INLINE_CODE = re.compile(r"`[^`\n]+`")
@@ -72,7 +73,7 @@ def title_of(page):
 def on_files(files, config):
     for path in sources():
         # Every other page must be in the index, or the build fails.
-        may_be_unlisted = is_translation(path) or path.endswith("/README.md") or path == OLD_RELEASES
+        may_be_unlisted = is_translation(path) or path.endswith("/README.md") or path in OLD_RELEASES
         inclusion = InclusionLevel.NOT_IN_NAV if may_be_unlisted else InclusionLevel.INCLUDED
         files.append(File(path, str(ROOT), config.site_dir, config.use_directory_urls, inclusion=inclusion))
 
@@ -89,7 +90,7 @@ def on_page_markdown(markdown, page, config, files):
 
     title = page.meta["title"] = title_of(page.file.src_uri)
     page.meta["tags"] = [word.replace("-", "") for word in title.lower().split() if "-" in word]  # "failover" finds "Fail-over"
-    page.meta["search"] = {"exclude": page.file.src_uri == OLD_RELEASES}
+    page.meta["search"] = {"exclude": page.file.src_uri in OLD_RELEASES}
     return indent_list_items(unescape_pipes(CODE_OR_LINK.sub(link_to_source, markdown)))
 
 

@@ -172,7 +172,7 @@ var conclusions = map[string]string{
 }
 
 // differences has every way in which the outputs may differ. What a pattern matches is removed from both.
-// docs/mqadmin.md must name the commands.
+// docs/commands.md must name the commands.
 var differences = []struct{ commands, pattern string }{
 	{"queryMsgById queryMsgByUniqueKey queryMsgByOffset", `^Message Body Path:.*|^Message Body: +正文.*|WARN: No Consumer`},
 	{"queryMsgByUniqueKey", `^OffsetID:.*`},

@@ -317,7 +317,7 @@ func comparable(command, out string) (lines []string) {
 }
 
 func TestMQAdminDifferencesAreDocumented(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "mqadmin.md"))
+	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "commands.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -330,7 +330,7 @@ func TestMQAdminDifferencesAreDocumented(t *testing.T) {
 	for _, d := range differences {
 		for _, command := range strings.Fields(d.commands) {
 			if !all[command] {
-				t.Errorf("the table in docs/mqadmin.md lacks %s", command)
+				t.Errorf("the table in docs/commands.md lacks %s", command)
 			}
 		}
 	}

@@ -34,7 +34,7 @@ func TestMQTTGatewayRequests(t *testing.T) {
 	}
 	run("topic", "create", "sensors")
 	for key, value := range map[string]string{"LMQ_CONNECT_NODES": "127.0.0.1", "ALL_FIRST_TOPICS": "sensors", "sensors": "sensors/+"} {
-		run("mqadmin", "updateKvConfig", "-s", "LMQ", "-k", key, "-v", value) // as in docs/light-queues.md
+		run("mqadmin", "updateKvConfig", "-s", "LMQ", "-k", key, "-v", value) // as in docs/topic-kinds.md
 		for _, addr := range c.namesrv {
 			eventually(t, settle, func() error {
 				answer, err := frame.Call(addr, frame.Header{Code: 101, ExtFields: fieldsOf("namespace", "LMQ", "key", key)}, nil)

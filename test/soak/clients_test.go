@@ -73,7 +73,7 @@ func (r *run) createStream(s stream) {
 	if s.kind == ordered {
 		topic = append(topic, "--ordered")
 	}
-	if s.kind == ordered && s.client == "go" { // it ignores a fixed queue layout; see docs/resize.md
+	if s.kind == ordered && s.client == "go" { // it ignores a fixed queue layout; see docs/scaling.md
 		topic = append(topic, "--groups", "1")
 	}
 	if s.kind == ordered && clients[s.client].grpc {

@@ -154,7 +154,8 @@ func (r *run) upgrade() {
 	}
 }
 
-// replace moves the members of a node to a new machine, as in docs/nodes.md. It always takes the last node, and leaves
+// replace moves the members of a node to a new machine, as in docs/scaling.md. It always takes the last node, and
+// leaves
 // the NameServers where they are, so that the clients need no new addresses.
 func (r *run) replace() {
 	last := len(r.nodes) - 1

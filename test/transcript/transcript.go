@@ -40,7 +40,7 @@ func NeedsMachines(page, heading string) bool {
 		return heading != "Practise a recovery"
 	case "docs/migration.md": // scripts/migration-guide.sh runs the others
 		return !strings.HasPrefix(heading, "Copy ")
-	case "docs/nodes.md":
+	case "docs/scaling.md":
 		return heading == "Add a node"
 	}
 	return false

@@ -1,5 +1,5 @@
 // Package catalog keeps a broker group in step with the cluster catalog, and sends its admin changes there.
-// docs/cluster.md describes it for operators.
+// docs/scaling.md describes it for operators.
 //
 // A new broker group creates its system topics only after its first sync, and until they exist no member registers or
 // serves. From then on it follows the catalog. One from before feature level 13 may have no copy yet: it is standalone,

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// snapshotBytesPerKey is the allowance for a survivor in a snapshot. docs/compaction.md has the measured size.
+	// snapshotBytesPerKey is the allowance for a survivor in a snapshot. docs/topic-kinds.md has the measured size.
 	snapshotBytesPerKey = 16
 	// countTimeMax is the time after which PassCosts reads no further interval.
 	countTimeMax = 100 * time.Millisecond

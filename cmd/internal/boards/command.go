@@ -16,7 +16,7 @@ func New(command.Environment) *cobra.Command {
 Prometheus that scrapes /metrics on every node's admin port, and covers all clusters and broker groups found
 there.`, writeDashboard),
 		printing("alerts", "Print Prometheus alert rules", `Print alert rules as YAML, for rule_files in the Prometheus configuration. The scrape job must be named
-raftmq, because RaftmqNodeDown selects by that name. deploy/monitoring has an example, and docs/monitoring.md
+raftmq, because RaftmqNodeDown selects by that name. deploy/monitoring has an example, and docs/operations.md
 explains what to do when an alert fires.`, writeRules))
 }
 

@@ -182,7 +182,7 @@ func (h *history) otherGroup() string {
 	return oneOf(h.Rand, h.groups[1:])
 }
 
-// retireGroup follows docs/resize.md. If the command refuses or gives up, the operator cancels the retirement.
+// retireGroup follows docs/scaling.md. If the command refuses or gives up, the operator cancels the retirement.
 func (h *history) retireGroup() {
 	group := h.otherGroup()
 	h.repair()

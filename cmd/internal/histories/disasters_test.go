@@ -196,7 +196,7 @@ func (h *history) restoreBucket(startFirst bool) {
 	h.boot()
 }
 
-// promote loses all machines, and follows docs/standby.md on new ones.
+// promote loses all machines, and follows docs/backup.md on new ones.
 func (h *history) promote() {
 	h.loseAllMachines()
 	h.config.Bootstrap = false

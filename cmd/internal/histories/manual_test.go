@@ -149,7 +149,7 @@ type block struct {
 
 func readBlocks(t *testing.T) map[string]block {
 	blocks, count := map[string]block{}, map[string]int{}
-	for _, page := range []string{"deploy/README.md", "docs/recovery.md", "docs/nodes.md"} {
+	for _, page := range []string{"deploy/README.md", "docs/recovery.md", "docs/scaling.md"} {
 		text, err := os.ReadFile("../../../" + page)
 		if err != nil {
 			t.Fatal(err)

@@ -38,7 +38,7 @@ func (s *site) hasOrders(want int) {
 	s.must("topic consume orders --from first --count %d", want) // it waits until it has that many
 }
 
-// startStandby follows docs/standby.md.
+// startStandby follows docs/backup.md.
 func (h *history) startStandby() *site {
 	s := h.spareSite()
 	s.config.Bootstrap, s.user = false, ""

@@ -14,7 +14,7 @@
 //
 // Run looks the command up in the table (commands.go), reads the options by its synopsis (options.go), and calls it. Those about a cluster are in cluster.go,
 // replicas.go, namesrv.go and clean.go, those about topics and queues in topic.go, queue.go and lists.go, those about groups in group.go, consumer.go and
-// offset.go, those about messages in message.go, print.go, trace.go and latency.go. docs/mqadmin.md says what differs from RocketMQ's.
+// offset.go, those about messages in message.go, print.go, trace.go and latency.go. docs/commands.md says what differs from RocketMQ's.
 //
 // # Invariants
 //

@@ -1,5 +1,5 @@
 // Package placement decides which broker groups have a topic's queues: it places, expands and resizes topics, and
-// retires broker groups. docs/resize.md describes it for operators.
+// retires broker groups. docs/scaling.md describes it for operators.
 //
 // # What it is not
 //

@@ -1,5 +1,5 @@
 // Package layout says which nodes a cluster has and where the members of its broker groups run, and plans changes to
-// that. docs/nodes.md is the manual.
+// that. docs/scaling.md is the manual.
 //
 // # What it is not
 //

@@ -93,7 +93,7 @@ func urgentFirst(t *testing.T, d *driver, s priorityServer) {
 	}
 }
 
-// priorityDifferences checks what docs/priorities.md says that gRPC clients see differently on the two servers.
+// priorityDifferences checks what docs/topic-kinds.md says that gRPC clients see differently on the two servers.
 func priorityDifferences(t *testing.T, d *driver, s priorityServer) {
 	topic, group := s.startSimple(t, d)
 	if _, err := d.ask("send", o{"topic": topic, "body": "none"}); (err != nil) != s.original {
