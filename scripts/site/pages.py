@@ -12,8 +12,9 @@ from mkdocs.structure.files import File, InclusionLevel
 from pygments.lexers.shell import BashSessionLexer
 
 ROOT = Path(__file__).resolve().parents[2]
-PATTERNS = ["README*.md", "CHANGELOG.md", "deploy/README*.md", "examples/README*.md", "examples/java/README.md", "docs/*.md", "docs/pictures/*"]
 INDEX = "docs/README.md"
+MECHANISMS = "docs/internals/mechanisms.md"  # the guides link to its sections
+PATTERNS = ["README*.md", "CHANGELOG.md", "deploy/README*.md", "examples/README*.md", "examples/java/README.md", "docs/*.md", MECHANISMS, "docs/pictures/*"]
 # Old releases, and the addresses that they print, are neither in the navigation nor in the search.
 OLD_RELEASES = {"docs/older-upgrades.md", "docs/monitoring.md", "docs/standby.md", "docs/threats.md"}
 
@@ -73,7 +74,7 @@ def title_of(page):
 def on_files(files, config):
     for path in sources():
         # Every other page must be in the index, or the build fails.
-        may_be_unlisted = is_translation(path) or path.endswith("/README.md") or path in OLD_RELEASES
+        may_be_unlisted = is_translation(path) or path.endswith("/README.md") or path in OLD_RELEASES or path == MECHANISMS
         inclusion = InclusionLevel.NOT_IN_NAV if may_be_unlisted else InclusionLevel.INCLUDED
         files.append(File(path, str(ROOT), config.site_dir, config.use_directory_urls, inclusion=inclusion))
 

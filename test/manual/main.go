@@ -57,7 +57,6 @@ var pages = map[string]string{
 	"docs/topic-kinds.md":     devUp,
 	"docs/troubleshooting.md": devUp,
 	"docs/tutorial.md":        "",
-	"docs/upgrades.md":        devUp,
 	"examples/java/README.md": devUp,
 }
 
@@ -76,7 +75,7 @@ var parts = map[string]string{
 	"docs/tutorial.md## Install raftmq":                        "",
 }
 
-// releasedPages is like pages, for the pages of the last release that have been merged into others since.
+// releasedPages is like pages, for the pages of the last release that no longer exist or have no transcript now.
 var releasedPages = map[string]string{
 	"docs/cluster.md":              devUp + createTopic,
 	"docs/compaction.md":           devUp,
@@ -94,6 +93,7 @@ var releasedPages = map[string]string{
 	"docs/standby.md":              devUp + " --tier" + createTopic + sixOrders + archived + backedUp + emptied,
 	"docs/static-topics.md":        devUp + " --shared-nodes",
 	"docs/testing-applications.md": "",
+	"docs/upgrades.md":             devUp,
 }
 
 // isGolden reports whether a page is a file of testdata, which starts its own cluster.

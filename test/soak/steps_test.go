@@ -155,8 +155,7 @@ func (r *run) upgrade() {
 }
 
 // replace moves the members of a node to a new machine, as in docs/scaling.md. It always takes the last node, and
-// leaves
-// the NameServers where they are, so that the clients need no new addresses.
+// leaves the NameServers where they are, so that the clients need no new addresses.
 func (r *run) replace() {
 	last := len(r.nodes) - 1
 	old := r.brokerOn(r.nodes[last])

@@ -49,7 +49,7 @@ func (e *expirer) Lead(ctx context.Context) {
 	}
 }
 
-// isExpired is the rule of docs/topic-kinds.md, section Expiry.
+// isExpired is the rule of docs/topic-kinds.md, section "Let unused queues expire".
 func (e *expirer) isExpired(q light.Queue, bound map[string][]*state.Group) bool {
 	now := e.groupTime()
 	isIdle := now-q.LastUse >= e.settings.Config().LightQueueIdle.Milliseconds()
