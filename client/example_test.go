@@ -4,15 +4,39 @@ import (
 	"context"
 	"fmt"
 	"log"
-	"os"
-	"os/signal"
 
+	"github.com/raftmq/raftmq/broker/brokertest"
 	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/remoting/message"
+	"github.com/raftmq/raftmq/test/exampletb"
 )
 
+// startCluster starts a cluster whose topic "orders" has one queue with the given messages.
+func startCluster(bodies ...string) (nameServer string, stop func()) {
+	t := new(exampletb.T)
+	mq := brokertest.Start(t, brokertest.Options{})
+	mq.CreateTopic(t, "orders", 1)
+
+	c, err := client.New(client.Options{NameServers: []string{mq.NameServerAddr}})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+
+	producer := c.NewProducer(client.ProducerOptions{})
+	for _, body := range bodies {
+		if _, err := producer.Send(context.Background(), &client.Message{Topic: "orders", Body: []byte(body)}); err != nil {
+			log.Fatal(err)
+		}
+	}
+	return mq.NameServerAddr, t.Close
+}
+
 func ExampleProducer_Send() {
-	c, err := client.New(client.Options{NameServers: []string{"127.0.0.1:9876"}})
+	nameServer, stopCluster := startCluster() // an address such as "127.0.0.1:9876"
+	defer stopCluster()
+
+	c, err := client.New(client.Options{NameServers: []string{nameServer}})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -24,16 +48,22 @@ func ExampleProducer_Send() {
 		log.Fatal(err)
 	}
 	fmt.Println("stored at offset", sent.QueueOffset)
+	// Output: stored at offset 0
 }
 
 // A push consumer shares a topic's queues with the other instances of its consumer group, and commits its offsets.
 func ExamplePushConsumer() {
-	c, err := client.New(client.Options{NameServers: []string{"127.0.0.1:9876"}})
+	nameServer, stopCluster := startCluster("order 1017") // an address such as "127.0.0.1:9876"
+	defer stopCluster()
+
+	c, err := client.New(client.Options{NameServers: []string{nameServer}})
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer c.Close()
 
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
 	consumer, err := c.NewPushConsumer(client.ConsumerOptions{
 		Group:         "billing",
 		Subscriptions: []client.Subscription{{Topic: "orders"}},
@@ -41,6 +71,7 @@ func ExamplePushConsumer() {
 			for _, m := range messages {
 				fmt.Println(string(m.Body))
 			}
+			stop() // an application would go on
 			return client.Consumed
 		},
 	})
@@ -48,22 +79,24 @@ func ExamplePushConsumer() {
 		log.Fatal(err)
 	}
 
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
-	defer stop()
 	if err := consumer.Run(ctx); err != nil {
 		log.Print(err)
 	}
+	// Output: order 1017
 }
 
 // An application that keeps its offsets itself resumes from the one that it has saved.
 func ExamplePullConsumer_Pull() {
-	c, err := client.New(client.Options{NameServers: []string{"127.0.0.1:9876"}})
+	nameServer, stopCluster := startCluster("order 1016", "order 1017") // an address such as "127.0.0.1:9876"
+	defer stopCluster()
+
+	c, err := client.New(client.Options{NameServers: []string{nameServer}})
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer c.Close()
 
-	var saved int64 = 42
+	var saved int64 = 1
 	queue := client.Queue{Topic: "orders", Broker: "RaftNode00", ID: 0}
 	request := client.NewPullRequest(queue, client.QueueOffset(saved))
 	result, err := c.NewPullConsumer("billing").Pull(context.Background(), request)
@@ -75,4 +108,7 @@ func ExamplePullConsumer_Pull() {
 		fmt.Println(string(m.Body))
 	}
 	fmt.Println("the offset to save is", int64(result.Next))
+	// Output:
+	// order 1017
+	// the offset to save is 2
 }
