@@ -41,7 +41,7 @@ func TestImportsFollowTheArchitecture(t *testing.T) {
 			continue
 		}
 		if rowOf(s.pkg) == 0 {
-			t.Errorf("%s: ARCHITECTURE.md has no row for this package", s.path)
+			t.Errorf("%s: add `%s` to the table of packages in ARCHITECTURE.md, below its importers and above its imports", s.path, s.pkg)
 		}
 		for _, imp := range s.imports {
 			if rel, ours := strings.CutPrefix(imp, module+"/"); ours && rowOf(rel) < rowOf(s.pkg) {

@@ -18,7 +18,7 @@ func TestNamedTestsExist(t *testing.T) {
 			}
 		}
 	}
-	for _, page := range []string{"docs/internals/threats.md", "docs/internals/testing.md"} {
+	for _, page := range []string{"docs/internals/threats.md", "docs/internals/testing.md", "docs/internals/design.md"} {
 		text, err := os.ReadFile(filepath.Join(root(t), page))
 		if err != nil {
 			t.Fatal(err)

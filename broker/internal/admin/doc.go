@@ -33,4 +33,9 @@
 // Handlers are immutable after construction, except for routeCopies, which has its own mutex. They run on the reader
 // goroutine of a connection and must not block, unless their rule has ReadsDisk or they submit the work to rpc.Workers
 // themselves.
+//
+// # Tests
+//
+// Besides its own tests, see broker/admin_test.go, broker/inspect*_test.go, broker/delete_list_test.go and
+// broker/rocketmq_test.go.
 package admin

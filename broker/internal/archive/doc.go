@@ -50,4 +50,8 @@
 // cleanup and repairs, one that replicates damage, one for retired broker groups, and one for each write in flight. All
 // other methods may be called from any goroutine. The mutexes of the problems and of the damaged objects are leaf
 // locks.
+//
+// # Tests
+//
+// Besides its own tests, see test/tier.
 package archive

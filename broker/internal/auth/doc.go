@@ -30,4 +30,8 @@
 // Authorizer and RefusalLog are safe for concurrent use. A decision reads an immutable users.Table through an atomic
 // pointer. Authorizer.decodeMu is taken only to decode a new version, and RefusalLog.mu only to record or list
 // violations.
+//
+// # Tests
+//
+// Besides its own tests, see broker/auth_rules_test.go, broker/tenants*_test.go and broker/handle_access_plain_test.go.
 package auth

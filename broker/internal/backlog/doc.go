@@ -35,4 +35,8 @@
 // # Concurrency
 //
 // All methods may be called concurrently. They read the applied state queue by queue, not at one moment.
+//
+// # Tests
+//
+// Besides its own tests, see broker/backlog*_test.go, broker/lag_history_test.go and test/unread.
 package backlog

@@ -28,4 +28,8 @@
 // # Concurrency
 //
 // A Roster is safe for concurrent use. Its mutex is a leaf.
+//
+// # Tests
+//
+// Its tests are in proxy/broadcast_test.go.
 package broadcast

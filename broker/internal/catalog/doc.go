@@ -48,4 +48,8 @@
 //
 // A session has one goroutine that watches the catalog, and one for each admin request that waits for it. Syncs,
 // adoptions and standalone changes take turns through session.turn.
+//
+// # Tests
+//
+// Besides its own tests, see test/catalog.
 package catalog

@@ -39,4 +39,8 @@
 // # Concurrency
 //
 // All methods may be called from any goroutine. Each connection has a goroutine and carries one request at a time.
+//
+// # Tests
+//
+// Besides its own tests, see test/catalog.
 package catalogserver

@@ -32,4 +32,8 @@
 // Registry, Consumers and Producers share one mutex, table.mu, and return copies or immutable values. Notices and
 // reports are sent after it is released. PeerSync runs one goroutine for each peer. It builds a report while it holds
 // peerReporter.sendMu, so that lock comes before table.mu.
+//
+// # Tests
+//
+// Besides its own tests, see broker/clients_peers_test.go and broker/heartbeat_test.go.
 package clients

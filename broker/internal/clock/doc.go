@@ -19,4 +19,8 @@
 //
 // All types are safe for concurrent use. [Store.Propose] holds Store.mu while its callback runs, so the callback must
 // not call Propose or Raise. [Timeline.Run] is the only background loop.
+//
+// # Tests
+//
+// Besides its own tests, see broker/clocks_test.go.
 package clock

@@ -30,4 +30,9 @@
 //
 // Except for PassCosts, the methods of a Compactor block, may be called from any goroutine, and share no state.
 // A call needs memory for one window and one batch.
+//
+// # Tests
+//
+// Besides its own tests, see test/tier/compaction*_test.go, test/catalog/compaction_test.go and
+// test/fulldisk/compaction_test.go.
 package compaction

@@ -30,4 +30,8 @@
 //
 // [Task.Lead] runs the rounds and the pruning on one goroutine each. They share nothing. The other methods may be
 // called at any time.
+//
+// # Tests
+//
+// Its tests are in test/tier/backup_test.go and test/tier/points_test.go.
 package continuous

@@ -28,4 +28,8 @@
 // Serve and ServePeer run on the reader goroutine of a connection and must not block. The dispatcher keeps its mutable
 // state in atomics. Forwarder.mu guards the links to leaders, and is not held while dialing, sending or replying. Only
 // [Forwarder.Run] opens streams.
+//
+// # Tests
+//
+// Besides its own tests, see broker/forward*_test.go, broker/dispatch_queries_test.go and broker/three_test.go.
 package dispatch

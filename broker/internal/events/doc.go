@@ -24,4 +24,8 @@
 //
 // Any goroutine may record events. Recorder.mu guards the queue and is never held during I/O or a proposal. Only the
 // goroutine of Run replicates the queue.
+//
+// # Tests
+//
+// Besides its own tests, see broker/events*_test.go.
 package events

@@ -30,4 +30,8 @@
 // mutex of clock.Store while it encodes and proposes, and takes Headroom.mu and the state's read lock under it. Most
 // methods of Pending read the disk or wait for a proposal, so they must not run on the reader goroutine of a
 // connection.
+//
+// # Tests
+//
+// Besides its own tests, see broker/sends*_test.go, broker/delay_test.go and broker/transactions*_test.go.
 package ingest

@@ -28,4 +28,8 @@
 // # Concurrency
 //
 // A Manager is safe for concurrent use once the member has started.
+//
+// # Tests
+//
+// Its tests are in broker/pop*_test.go and test/light/lease_rules_test.go.
 package lease

@@ -24,4 +24,8 @@
 // # Concurrency
 //
 // The methods of Term may be called from any goroutine. Adoptions and standalone changes take turns with the syncs.
+//
+// # Tests
+//
+// Its tests are in test/catalog/level_test.go, test/catalog/adopt_test.go and test/upgrade.
 package legacy

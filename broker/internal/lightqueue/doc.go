@@ -27,4 +27,8 @@
 // Queues is safe for concurrent use. The pops of one consumer group in one queue take turns, so that they do not
 // propose the same messages. A turn is held over reads and proposals. watches.mu is a leaf, which the Apply goroutine
 // takes.
+//
+// # Tests
+//
+// Its tests are in test/light/queue_*_test.go.
 package lightqueue

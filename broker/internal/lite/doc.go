@@ -43,4 +43,8 @@
 // index.mu guards all groups, sessions, inboxes and the waiting of polls. The state is queried under it, but no message
 // is read. A poll belongs to one goroutine at a time: the worker that received it, one of the index's servers, its
 // timer, or the completion of its proposal. The Apply goroutine takes only changeList.mu. syncTimes.mu is a leaf too.
+//
+// # Tests
+//
+// Its tests are in test/light/lite_*_test.go and proxy/lite*_test.go.
 package lite

@@ -9,4 +9,8 @@
 // broker sets or verifies it.
 //
 // The package has no state, and all functions are safe for concurrent use. Read may block on the disk.
+//
+// # Tests
+//
+// Besides its own tests, see broker/inspect*_test.go.
 package msginfo

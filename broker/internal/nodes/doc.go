@@ -23,4 +23,8 @@
 // # Concurrency
 //
 // Each request has a goroutine. Changes of the layout take turns through coordinator.writing.
+//
+// # Tests
+//
+// Its tests are in cmd/internal/node/agent/*_test.go and cmd/internal/nodes/*_test.go.
 package nodes

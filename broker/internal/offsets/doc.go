@@ -38,4 +38,8 @@
 // Committer.mu is held while proposing, so that commits reach the log in order of arrival. Committer, LagMonitor and
 // LagHistory each have one goroutine, their Run, and their other exported methods may be called from any goroutine.
 // Requests that may read from disk run on rpc.Workers.
+//
+// # Tests
+//
+// Besides its own tests, see broker/offset*_test.go, broker/reset*_test.go and broker/commit_late_test.go.
 package offsets

@@ -24,4 +24,8 @@
 // # Concurrency
 //
 // The handlers only read the state. Each operation in progress has a goroutine. All methods may be called concurrently.
+//
+// # Tests
+//
+// Its tests are in test/catalog/resize*_test.go, test/catalog/operations_test.go and broker/retire_test.go.
 package placement

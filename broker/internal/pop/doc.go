@@ -48,4 +48,8 @@
 // Scans run concurrently, on the workers and on one goroutine for each woken wait queue. Locks are acquired in the
 // order longPolls.mu, waitQueue.mu, queueTable.mu, queue.mu, and queue.lookAheadLock before queue.mu. Only
 // lookAheadLock may be held while messages are read from the log.
+//
+// # Tests
+//
+// Besides its own tests, see broker/pop*_test.go, proxy/receive*_test.go and test/priority.
 package pop

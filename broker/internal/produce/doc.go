@@ -33,4 +33,9 @@
 // runs on a worker: send-backs, cancellations and the comparison with a candidate. Completions run on a goroutine of
 // the raftlog.Node. Drafts and completions are pooled, and each belongs to one send at a time. The only mutex is
 // proposedSends.mu. It is held over a lookup in the state machine, never over a proposal.
+//
+// # Tests
+//
+// Besides its own tests, see broker/sends*_test.go, broker/single_test.go, broker/dedup_test.go, broker/batch*_test.go,
+// broker/reply_test.go and broker/refused_sends_test.go.
 package produce

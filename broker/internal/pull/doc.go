@@ -31,4 +31,9 @@
 // A pull of recent messages is served on the reader goroutine of its connection; one that may wait for the disk goes to
 // the workers. A parked pull belongs to one shard of LongPolls, whose goroutine responds to it, except that the first
 // shard to notice a deadline responds for all. A shard's mutex is not held while messages are read.
+//
+// # Tests
+//
+// Besides its own tests, see broker/single_test.go, broker/hold*_test.go, broker/pull_filter_test.go,
+// broker/lite_pull_test.go and broker/cold_test.go.
 package pull

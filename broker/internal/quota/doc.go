@@ -42,4 +42,8 @@
 // All methods are safe for concurrent use, and only Run blocks. Limiter.mu is a leaf lock: it is not held while a
 // request is served or answered. Each queue of waiting requests has one goroutine while it is not empty, and
 // [Limiter.Run] waits for them.
+//
+// # Tests
+//
+// Besides its own tests, see broker/quota*_test.go and proxy/quota_test.go.
 package quota

@@ -25,4 +25,8 @@
 //
 // Handlers do not block: they reply at once or from a callback. Only [Locks] has mutable state. Locks.mu is held while
 // a release is proposed, so that a later lock request is proposed after it.
+//
+// # Tests
+//
+// Besides its own tests, see broker/heartbeat_test.go, broker/lock_test.go and broker/assignment_test.go.
 package rebalance

@@ -31,4 +31,8 @@
 // Each NameServer has its own goroutine, which owns its nameServer value, so one that hangs delays no other. The
 // exported methods may be called from any goroutine. [Registrar.TopicsChanged] and [Registrar.TableReplaced] never
 // block, so the Apply goroutine can call them.
+//
+// # Tests
+//
+// Besides its own tests, see broker/regist*_test.go and broker/advertise*_test.go.
 package registrar

@@ -18,4 +18,8 @@
 // # Concurrency
 //
 // All methods may be called from any goroutine.
+//
+// # Tests
+//
+// Its tests are in broker/relay_test.go and test/catalog/replies_test.go.
 package relay

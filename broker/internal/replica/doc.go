@@ -12,4 +12,8 @@
 // ([Member.IsLeader]), and may tell a client that something does not exist only with a valid lease ([Member.HasLease]).
 //
 // All methods may be called from any goroutine. A result is a snapshot and may be out of date by the time it is used.
+//
+// # Tests
+//
+// Besides its own tests, see broker/handover_test.go and broker/three_test.go.
 package replica

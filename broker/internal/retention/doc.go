@@ -39,4 +39,9 @@
 //
 // [Cleaner.Run] starts a second goroutine for the expirer, which may wait for the object store and calls only
 // [LeaseEvicter] and [Compactor]. The package has no locks.
+//
+// # Tests
+//
+// Besides its own tests, see broker/retention_test.go, broker/full_disk_test.go, test/fulldisk and
+// test/tier/expire_test.go.
 package retention

@@ -33,4 +33,8 @@
 // A Request has no lock. It belongs to one goroutine at a time, and is handed on by parking it, submitting it to a
 // worker or proposing with a completion. Code that takes it over on another goroutine defers its Recover method. Gate
 // and Workers are safe for concurrent use. A RuleTable must not change once it is in use.
+//
+// # Tests
+//
+// Besides its own tests, see broker/forward*_test.go and broker/panics_test.go.
 package rpc

@@ -35,4 +35,8 @@
 // only wakes them. Retention calls Oldest, BytesBefore and Move concurrently, and recalls run on workers: these use
 // none of that state. Goroutines that wait for the object store end with Lead, and exchange timers with it under
 // archivedTimers.mu, a leaf lock.
+//
+// # Tests
+//
+// Besides its own tests, see broker/delay_test.go and broker/timers*_test.go.
 package schedule

@@ -20,4 +20,8 @@
 // # Concurrency
 //
 // A Searcher is safe for concurrent use.
+//
+// # Tests
+//
+// Its tests are in cmd/internal/contract/search_test.go and test/console/search_test.go.
 package search

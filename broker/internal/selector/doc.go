@@ -7,4 +7,8 @@
 //
 // Everything in this package is safe for concurrent use. Compiled expressions are shared through a process-wide LRU
 // cache.
+//
+// # Tests
+//
+// Besides its own tests, see broker/pull_filter_test.go and broker/pop_filter_test.go.
 package selector

@@ -10,4 +10,8 @@
 //
 // Settings is safe for concurrent use. A reload replaces the Config as a whole, so two calls may see different
 // versions.
+//
+// # Tests
+//
+// Its tests are in broker/settings_test.go.
 package settings

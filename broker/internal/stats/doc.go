@@ -28,4 +28,8 @@
 //
 // Any goroutine may count and read. Counting uses atomic operations. Only Run writes samples; each set of samples has
 // its own mutex, under which no other is taken.
+//
+// # Tests
+//
+// Besides its own tests, see broker/metrics_test.go.
 package stats

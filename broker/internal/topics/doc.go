@@ -10,4 +10,8 @@
 // ([AutoCreatedMax]) and by the broker group's number of topics ([Creator.CheckLimit]).
 //
 // A Creator is safe for concurrent use. Only [Creator.Create] blocks.
+//
+// # Tests
+//
+// Besides its own tests, see broker/systemtopics_test.go and broker/creation_test.go.
 package topics

@@ -27,4 +27,8 @@
 // The handlers read the log, so they run on workers. One goroutine scans the log while the member is leader, and a
 // second the archive. The results of checks arrive on other goroutines, so checkAttempts, checkWindow and
 // unansweredChecks each have a mutex. No other lock is taken while one of them is held.
+//
+// # Tests
+//
+// Besides its own tests, see broker/transactions*_test.go.
 package txn

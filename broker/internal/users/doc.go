@@ -9,4 +9,8 @@
 //
 // A user whose records do not decode is disabled. Tables and their accounts are immutable, so any goroutine may use
 // them; a change produces a new Table.
+//
+// # Tests
+//
+// Besides its own tests, see broker/auth_rules_test.go and broker/tenants*_test.go.
 package users
