@@ -38,6 +38,7 @@ func Default() Config {
 		Log:   Log{Level: "info"},
 
 		ProxyProtocol: ProxyProtocol{From: []string{}},
+		Proxy:         Proxy{RemotingPorts: []string{}},
 		Floating:      Floating{Port: 40900, Timeout: silenceTimeout},
 	}
 }

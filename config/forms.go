@@ -62,6 +62,11 @@ func checkForm(form, s string) error {
 		if _, _, err := hostport.Parse(hostport.Join(s, 1)); err != nil {
 			return &fault{fmt.Sprintf("%q is not a host", s), "write an address without a port, e.g. \"0.0.0.0\""}
 		}
+	case "endpoint":
+		return checkEndpoint(s)
+	case "group_port":
+		_, _, err := parseGroupPort(s)
+		return err
 	case "network":
 		if _, err := netip.ParsePrefix(s); err != nil {
 			return &fault{fmt.Sprintf("%q is not a network", s), "write it as \"10.0.0.0/8\" or \"192.168.1.7/32\""}

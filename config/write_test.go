@@ -33,6 +33,7 @@ func everything() Config {
 		Log:     Log{"debug", true},
 
 		ProxyProtocol: ProxyProtocol{[]string{"10.0.0.5/32"}},
+		Proxy:         Proxy{":8080", "mq.example.com", []string{"a=1"}},
 		Floating:      Floating{Interface: "eth1", Port: 7, Timeout: 2 * time.Second},
 	}
 }

@@ -1,5 +1,5 @@
 // Package proxy is the endpoint for the clients of RocketMQ 5, which speak gRPC. Each request becomes one of the
-// remoting protocol.
+// remoting protocol. [Remoting] is the endpoint for clients that speak that protocol themselves (internal/relay).
 //
 // # What it is not
 //

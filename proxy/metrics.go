@@ -21,10 +21,17 @@ var (
 		Kind: metric.Gauge,
 		Help: "gRPC clients that were active in the last two minutes.",
 	}
+	metricRemotingConnections = metric.Info{
+		Name: "raftmq_proxy_remoting_connections",
+		Kind: metric.Gauge,
+		Help: "Open connections of remoting clients to a proxy that serves them.",
+	}
 )
 
-// Metrics are all metrics of a Proxy.
-func Metrics() []metric.Info { return []metric.Info{metricRequests, metricClients} }
+// Metrics are all metrics of a Proxy and of a Remoting.
+func Metrics() []metric.Info {
+	return []metric.Info{metricRequests, metricClients, metricRemotingConnections}
+}
 
 // register creates the metrics, and adds them to registry unless that is nil.
 func (i *interceptor) register(registry prometheus.Registerer) error {

@@ -155,6 +155,20 @@ func (c *conversion) authentication() *entry {
 	return c.turnedOn("authenticationEnabled", "authorizationEnabled")
 }
 
+// takeRemoting lets a proxy serve remoting clients at listen if its file mentions them, and returns the keys that it
+// has honoured.
+func (c *conversion) takeRemoting(f *file, listen string) (honoured []string) {
+	advertised := f.value("remotingAccessAddr")
+	if f.value("remotingListenPort") == "" && advertised == "" {
+		return nil
+	}
+	c.config.Proxy.RemotingListen = listen
+	if config.Set(&c.config, "proxy.remoting_advertise", advertised) != nil {
+		return []string{"remotingListenPort"}
+	}
+	return []string{"remotingListenPort", "remotingAccessAddr"}
+}
+
 // finish completes p. It keeps the remarks about lines of the files, except for the keys that the process honours.
 func (c *conversion) finish(p *Process, honoured ...string) (*Process, error) {
 	if e := c.turnedOn("aclEnable", "enableACL"); e != nil {
@@ -166,6 +180,7 @@ func (c *conversion) finish(p *Process, honoured ...string) (*Process, error) {
 	}
 	for _, f := range c.proxies {
 		p.SecondGRPC = config.JoinAddress("", c.number(f, "remotingListenPort", 8080))
+		honoured = append(honoured, c.takeRemoting(f, p.SecondGRPC)...)
 	}
 	if len(c.problems) > 0 {
 		return nil, c.problems

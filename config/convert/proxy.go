@@ -23,8 +23,8 @@ var (
 	stringOrComma   = regexp.MustCompile(`"(\\.|[^"\\])*"|,\s*[]}]`)
 
 	proxySwitches = []string{"authenticationEnabled", "authorizationEnabled", "aclEnable", "enableACL", "tlsTestModeEnable"}
-	proxyKeys     = append([]string{"namesrvAddr", "grpcServerPort", "remotingListenPort", "proxyMode", "tlsCertPath", "tlsKeyPath",
-		"initAuthenticationUser"}, proxySwitches...)
+	proxyKeys     = append([]string{"namesrvAddr", "grpcServerPort", "remotingListenPort", "remotingAccessAddr", "proxyMode",
+		"tlsCertPath", "tlsKeyPath", "initAuthenticationUser"}, proxySwitches...)
 )
 
 // strictJSON removes comments and trailing commas, and keeps the numbers of the lines.
@@ -91,7 +91,8 @@ var proxyTLS = []setting{{"tlsCertPath", false, "tls.cert_file", nil}, {"tlsKeyP
 var proxyGone = map[string]string{
 	"rocketMQClusterName":        "the brokers name the cluster",
 	"proxyMode":                  "every broker serves gRPC, and raftmq proxy does so alone",
-	"remotingListenPort":         "remoting clients connect to the NameServers and brokers",
+	"remotingListenPort":         "remoting clients connect to the NameServers and brokers, or to raftmq proxy --remoting-listen",
+	"remotingAccessAddr":         "pass it to raftmq proxy --remoting-advertise",
 	"maxMessageSize":             "the brokers' limit applies to gRPC clients too",
 	"useEndpointPortFromRequest": "routes always have the address that the client has used",
 }

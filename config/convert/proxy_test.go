@@ -25,3 +25,20 @@ socksProxyConfig = {"0.0.0.0/0":{"password":"canary"}}`)},
 		t.Error(text)
 	}
 }
+
+func TestAProxyServesRemotingClientsOnlyIfItsFileMentionsThem(t *testing.T) {
+	for text, want := range map[string]string{
+		`{}`:                            " ",
+		`{"remotingListenPort": 9000}`:  ":9000 ",
+		`{"remotingAccessAddr": "mq"}`:  ":8080 mq",
+		`{"remotingAccessAddr": "m q"}`: ":8080 ",
+	} {
+		p, err := ForProxy(File{"rmq-proxy.json", []byte(text)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := p.Config.Proxy.RemotingListen + " " + p.Config.Proxy.RemotingAdvertise; got != want {
+			t.Errorf("%s: got %q, want %q", text, got, want)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package reqcode
 
 // The codes, in ascending order. 32_002 is retired.
 const (
+	Probe               = 32_000 // proxy/internal/relay; no server may ever serve it
 	ClientReport        = 32_001 // broker/internal/rpc
 	RecordEvents        = 32_003 // broker/internal/rpc
 	ConfirmStop         = 32_004 // broker/internal/rpc

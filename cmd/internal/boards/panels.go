@@ -143,6 +143,7 @@ var dashboardRows = []row{
 	{"gRPC", []panel{
 		lines("gRPC clients", "raftmq_grpc_clients"),
 		lines("gRPC requests", "raftmq_grpc_requests_total"),
+		lines("Remoting connections at proxies", "raftmq_proxy_remoting_connections"),
 	}},
 	{"NameServers and versions", []panel{
 		lines("Requests", "raftmq_namesrv_requests_total"),

@@ -103,7 +103,7 @@ func newStarter(t *testing.T) *starter {
 	s, peer := &starter{t: t, dir: harness.DataDir(t)}, c.Brokers[0].Peers[0]
 	port := func(address string) string { return address[strings.LastIndex(address, ":")+1:] }
 	s.words = strings.NewReplacer("DIR", s.dir, "NAMESRV", fmt.Sprint(base), "CLIENT", port(peer.Client), "RAFT", port(peer.Raft),
-		"ADMIN", port(peer.Admin), "GRPC", port(peer.GRPC), "SECOND", fmt.Sprint(base+50))
+		"ADMIN", port(peer.Admin), "GRPC", port(peer.GRPC), "SECOND", fmt.Sprint(base+50), "GROUP", fmt.Sprint(base+54))
 	c.DataDir, c.Linger = s.dir+"/data", 0
 	for i := range c.Brokers {
 		c.Brokers[i].Raft.SecretFile, c.Brokers[i].Raft.Secret = "", "a secret for this test only"
@@ -127,7 +127,7 @@ func newStarter(t *testing.T) *starter {
 // spawn starts the program under the first word of line.
 func (s *starter) spawn(line string, environ ...string) *harness.Process {
 	cmd := harness.Command(s.t)
-	cmd.Args, cmd.Env = strings.Fields(s.words.Replace(line)), append(environ, "HOME="+s.dir)
+	cmd.Args, cmd.Env = strings.Fields(s.words.Replace(line)), append(environ, "HOME="+s.dir, s.words.Replace("RAFTMQ_PROXY_REMOTING_PORTS=a=GROUP"))
 	p := harness.Start(s.t, cmd)
 	s.stops = append(s.stops, p.Kill)
 	return p

@@ -20,14 +20,19 @@ func NewProxy(env command.Environment) *cobra.Command {
 	o := &proxyCommand{settings: command.Settings{Env: env}}
 	cmd := &cobra.Command{
 		Use:   "proxy",
-		Short: "Run a standalone gRPC proxy for RocketMQ 5 clients",
+		Short: "Run a standalone proxy for gRPC and remoting clients",
 		Long: `Serve RocketMQ 5 gRPC clients from a process without a broker. On an application's own machine, it lets the
 clients survive the death of a broker's machine. It also serves clients that cannot reach the brokers.
+
+With --remoting-listen, it serves remoting (4.x) clients too, which use that address as their NameServer. Java
+4.9.8 and 5.1 or later need only that port. Other clients also use a port for each broker group: 100, 104, 108 and
+so on above it for RaftNode00 or broker-a and their successors. Admin requests are not relayed.
 
 A proxy needs neither the cluster file nor a secret: it passes on the credentials of its clients. It stores
 nothing on disk, and any number of proxies can run behind one address.`,
 		Example: `  raftmq proxy --namesrv "10.0.0.1:9876;10.0.0.2:9876"
   raftmq proxy --listen 127.0.0.1:8081 --namesrv "10.0.0.1:9876;10.0.0.2:9876" --tls-ca ca.pem
+  raftmq proxy --listen "" --remoting-listen 127.0.0.1:8080 --namesrv "10.0.0.1:9876;10.0.0.2:9876"
   raftmq proxy -c cluster.hcl --listen :8081`,
 		Args: command.Usage(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd) },
@@ -35,6 +40,9 @@ nothing on disk, and any number of proxies can run behind one address.`,
 	o.settings.AddFile(cmd)
 	o.settings.Add(cmd, "namesrv.addrs", "namesrv", "n", "NameServer `ADDRESSES`, separated by ;")
 	o.settings.Add(cmd, "grpc.listen", "listen", "", "`ADDRESS` to listen on, e.g. :8081")
+	o.settings.Add(cmd, "proxy.remoting_listen", "remoting-listen", "", "also serve remoting clients at `ADDRESS`, e.g. 127.0.0.1:8080")
+	o.settings.Add(cmd, "proxy.remoting_advertise", "remoting-advertise", "", "`HOST[:PORT]` at which clients reach --remoting-listen, if it is forwarded")
+	o.settings.Add(cmd, "proxy.remoting_ports", "remoting-ports", "", "other ports for broker groups, as `GROUP=PORT,...`")
 	o.settings.Add(cmd, "grpc.admin_listen", "admin", "", "`ADDRESS` of the admin port")
 	o.settings.Add(cmd, "log.level", "log-level", "", "log `LEVEL`")
 	command.CompleteFlag(cmd, "log-level", command.LogLevels...)
@@ -51,7 +59,11 @@ func (o *proxyCommand) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	if c.GRPC.Listen == "" {
+	hasRemotingSettings := c.Proxy.RemotingAdvertise != "" || len(c.Proxy.RemotingPorts) > 0
+	if c.Proxy.RemotingListen == "" && hasRemotingSettings {
+		return command.Usagef("remoting clients are not served; specify an address with --remoting-listen :8080")
+	}
+	if c.GRPC.Listen == "" && c.Proxy.RemotingListen == "" {
 		return command.Usagef("the cluster file disables the gRPC port; specify an address with --listen :8081")
 	}
 	options := process.Options{Env: o.settings.Env, Config: c, Load: load, PidFile: o.pidFile}

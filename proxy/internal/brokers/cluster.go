@@ -102,6 +102,24 @@ func (c *Cluster) HasMembers() bool { return len(c.directory.members) > 0 }
 // GroupNames returns the broker groups of this process, then the others that a NameServer has named.
 func (c *Cluster) GroupNames() ([]string, error) { return c.directory.names() }
 
+// Leaders asks the NameServers, unless they have just answered, for the address of each broker group's leader. The
+// caller must not change the result.
+func (c *Cluster) Leaders() (map[string]string, error) {
+	d := c.directory
+	if _, err, _ := d.asking.Do("", func() (any, error) { return nil, d.ask() }); err != nil {
+		return nil, err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.leaders, nil
+}
+
+// NameServers returns the current addresses of the NameServers.
+func (c *Cluster) NameServers() []string { return c.Routes.Client.NameServers() }
+
+// Dial connects to a broker or a NameServer.
+func (c *Cluster) Dial(ctx context.Context, addr string) (net.Conn, error) { return c.dial(ctx, addr) }
+
 // Ping makes one attempt to reach a broker group, with the credentials in ctx. attempt counts the earlier ones.
 func (c *Cluster) Ping(ctx context.Context, broker string, attempt int) error {
 	_, err := c.own.attempt(ctx, broker, attempt, ping, nil)

@@ -10,6 +10,7 @@
 // groups (settings.go), and the addresses of leaders (directory.go, nameservers.go). Each gRPC client has a [Client]
 // (client.go), so that it looks to brokers like one of their own, with its address, language and credentials
 // (credentials.go). Requests to a member that has died or is isolated are repeated at its successor (watchdog.go).
+// The relay for remoting clients has its own connections, and uses only the addresses of leaders.
 //
 // # Invariants
 //

@@ -22,29 +22,52 @@ const (
 // id stands for its group, because it forwards requests.
 type addresses map[string]string
 
+// view is what one NameServer knows.
+type view struct {
+	leaders addresses
+	members int // of all broker groups
+}
+
 // askNameServers asks all NameServers at once where the broker groups are. One is not enough: if it is cut off from the
-// brokers, it keeps answering, first with the old leaders and then with none.
+// brokers, it keeps answering, first with the old leaders and then with none. It also knows fewer members, which
+// decides a tie.
 func askNameServers(c *client.Client) (addresses, error) {
+	views, err := AskAll(c.NameServers(),
+		func(server string) (view, error) { return askNameServer(c, server) },
+		func(v view) bool { return len(v.leaders) > 0 })
+	if err != nil {
+		return nil, err
+	}
+	slices.SortStableFunc(views, func(a, b view) int { return b.members - a.members })
+	var answers []addresses
+	for _, v := range views {
+		answers = append(answers, v.leaders)
+	}
+	return mostNamed(answers), nil
+}
+
+// AskAll asks all NameServers at once, and returns at least one answer or an error. After a useful answer, it waits for
+// the others only briefly. ask must have a time limit, and may still run when AskAll returns.
+func AskAll[T any](servers []string, ask func(server string) (T, error), isUseful func(T) bool) ([]T, error) {
 	type result struct {
-		answer addresses
+		answer T
 		err    error
 	}
-	servers := c.NameServers()
 	results := make(chan result, len(servers))
 	for _, server := range servers {
 		go func() {
-			answer, err := askNameServer(c, server)
+			answer, err := ask(server)
 			results <- result{answer, err}
 		}()
 	}
 
-	var answers []addresses
+	var answers []T
 	var failures []error
 	var timeout <-chan time.Time
 	for range servers {
 		select {
 		case <-timeout:
-			return mostNamed(answers), nil
+			return answers, nil
 		case r := <-results:
 			if r.err != nil {
 				failures = append(failures, r.err)
@@ -53,7 +76,7 @@ func askNameServers(c *client.Client) (addresses, error) {
 			}
 		}
 		switch {
-		case !slices.ContainsFunc(answers, func(a addresses) bool { return len(a) > 0 }):
+		case !slices.ContainsFunc(answers, isUseful):
 		case 2*(len(answers)+len(failures)) < len(servers):
 			timeout = time.After(firstHalfWait)
 		default:
@@ -64,23 +87,24 @@ func askNameServers(c *client.Client) (addresses, error) {
 	if len(answers) == 0 {
 		return nil, fmt.Errorf("%w: %w", client.ErrNoNameServer, errors.Join(failures...))
 	}
-	return mostNamed(answers), nil
+	return answers, nil
 }
 
 // askNameServer returns within the client's timeout.
-func askNameServer(c *client.Client, server string) (addresses, error) {
+func askNameServer(c *client.Client, server string) (view, error) {
 	resp, err := c.Invoke(context.Background(), server, protocol.CodeGetBrokerClusterInfo, nil, nil)
 	if err != nil {
-		return nil, err
+		return view{}, err
 	}
 	var info protocol.ClusterInfo
 	if err := info.Decode(resp.Body); err != nil {
-		return nil, fmt.Errorf("the brokers of NameServer %s: %w", server, err)
+		return view{}, fmt.Errorf("the brokers of NameServer %s: %w", server, err)
 	}
-	answer := addresses{}
+	answer := view{leaders: addresses{}}
 	for name, group := range info.BrokerAddrTable {
 		if members := group.BrokerAddrs; len(members) > 0 {
-			answer[name] = members[slices.Min(slices.Collect(maps.Keys(members)))]
+			answer.leaders[name] = members[slices.Min(slices.Collect(maps.Keys(members)))]
+			answer.members += len(members)
 		}
 	}
 	return answer, nil

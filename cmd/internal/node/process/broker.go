@@ -61,6 +61,13 @@ func RunBroker(ctx context.Context, o Options, node, rejoin string) error {
 	if err != nil {
 		return err
 	}
+	if o.SecondGRPC != "" { // a plain broker leaves the proxy block to raftmq proxy
+		remoting, err := p.remotingPort()
+		if err != nil {
+			return err
+		}
+		grpc = append(grpc, remoting...)
+	}
 	added := &addedMembers{members: members}
 	services := slices.Concat([]service{p.searching(), added.following(layouts)}, grpc, members.services(), []service{{"added members", added.run}})
 	services = append(services, p.floatingAddresses.services(members)...)

@@ -134,7 +134,7 @@ func (p *process) listen(name, address string, protocols ...string) (net.Listene
 	t, mode := p.config.TLS, tlsport.Permissive
 	switch kind, _, _ := strings.Cut(name, "."); {
 	case t.Mode != "enforcing" || kind == "admin" || kind == "metrics":
-	case slices.Contains([]string{"client", "vip", "grpc", "namesrv"}, kind):
+	case slices.Contains([]string{"client", "vip", "grpc", "remoting", "namesrv"}, kind):
 		mode = p.plain.Mode(name)
 	default:
 		mode = tlsport.Enforcing

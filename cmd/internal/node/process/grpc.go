@@ -82,14 +82,19 @@ func (p *process) runProxy(ctx context.Context, served *proxy.Proxy, node, mode 
 	return served.Run(ctx)
 }
 
-// listenGRPC opens the port for the clients of RocketMQ 5. Those for Java and Go speak TLS unless told otherwise, and
-// believe any certificate: RocketMQ shows one of its own making, and so does a node without one.
+// listenGRPC opens the port for the clients of RocketMQ 5. Those for Java and Go speak TLS unless told otherwise.
 func (p *process) listenGRPC(address string) (net.Listener, error) {
-	ln, err := p.listen("grpc", address, "h2")
+	return p.listenForClients("grpc", address, "h2")
+}
+
+// listenForClients opens a port of a proxy. Stock clients believe any certificate: RocketMQ shows one of its own
+// making, and so does a node without one.
+func (p *process) listenForClients(name, address string, protocols ...string) (net.Listener, error) {
+	ln, err := p.listen(name, address, protocols...)
 	if err != nil || p.certificates != nil {
 		return ln, err
 	}
-	server, err := tlsport.SelfMade("h2")
+	server, err := tlsport.SelfMade(protocols...)
 	if err != nil {
 		return nil, errors.Join(err, ln.Close())
 	}
@@ -126,7 +131,7 @@ func (p *process) proxyOptions(ln net.Listener) proxy.Options {
 	return o
 }
 
-// RunProxy serves the clients of RocketMQ 5 without a member of its own until ctx ends or a signal asks for it.
+// RunProxy serves clients without a member of its own until ctx ends or a signal asks for it.
 func RunProxy(ctx context.Context, o Options) error {
 	c := o.Config
 	p, err := newProcess(ctx, o.Env, c)
@@ -138,19 +143,18 @@ func RunProxy(ctx context.Context, o Options) error {
 	}
 	p.proxyDial = o.ProxyDial
 
-	ln, err := p.listenGRPC(c.GRPC.Listen)
-	if err != nil {
-		return err
-	}
-	served, err := proxy.New(p.proxyOptions(ln))
-	if err != nil {
-		return err
-	}
-
 	p.secondGRPCAt = o.SecondGRPC
-	services := append(p.secondGRPC(p.proxyOptions(ln)), service{"grpc port", func(ctx context.Context) error {
-		return p.runProxy(ctx, served, cmp.Or(c.Node, ln.Addr().String()), "cluster")
-	}})
+	var services []service
+	if c.GRPC.Listen != "" {
+		if services, err = p.standaloneGRPC(); err != nil {
+			return err
+		}
+	}
+	remoting, err := p.remotingPort()
+	if err != nil {
+		return err
+	}
+	services = append(services, remoting...)
 	if c.GRPC.AdminListen != "" {
 		admin, err := p.listen("admin", c.GRPC.AdminListen)
 		if err != nil {
@@ -166,7 +170,23 @@ func RunProxy(ctx context.Context, o Options) error {
 	}
 	ctx, cancel := invocation.WithSignals(ctx)
 	defer cancel()
-	p.logger.Info("serving RocketMQ 5 gRPC clients", "address", ln.Addr().String(), "namesrv", c.Namesrv.Addrs)
 	defer p.notifier.stopping()
 	return runAll(ctx, p.logger, services...)
+}
+
+// standaloneGRPC opens the gRPC ports of a process without members.
+func (p *process) standaloneGRPC() ([]service, error) {
+	c := p.config
+	ln, err := p.listenGRPC(c.GRPC.Listen)
+	if err != nil {
+		return nil, err
+	}
+	served, err := proxy.New(p.proxyOptions(ln))
+	if err != nil {
+		return nil, err
+	}
+	return append(p.secondGRPC(p.proxyOptions(ln)), service{"grpc port", func(ctx context.Context) error {
+		p.logger.Info("serving RocketMQ 5 gRPC clients", "address", ln.Addr().String(), "namesrv", c.Namesrv.Addrs)
+		return p.runProxy(ctx, served, cmp.Or(c.Node, ln.Addr().String()), "cluster")
+	}}), nil
 }

@@ -209,7 +209,7 @@ func isRegistered(st broker.Status) bool {
 	return false
 }
 
-// announceProxy is announce for a process that has only a gRPC port.
+// announceProxy is announce for a process that is only a proxy.
 func (p *process) announceProxy(ctx context.Context) error {
 	probe := p.newProbe()
 	defer probe.client.Close()
