@@ -6,6 +6,7 @@
 #
 #   floating   floating addresses (10.0.0.20 to 22), clients with default settings
 #   haproxy    HAProxy as "raftmq generate haproxy" configures it, clients with default settings
+#   proxy      a proxy on the clients' machine, clients with default settings
 #   neither    clients with the recommended settings of docs/clients.md; gRPC clients use a proxy on their machine
 #
 # One cluster and one process per client serve all trials. The machines take turns, because one that has just returned has no clients yet. Each leads one broker group:
@@ -48,9 +49,9 @@ measure() {
   for ((trial = 0; trial < count; trial++)); do
     for fault in ${faults//,/ }; do
       eventually "each node leads one broker group" spread
-      sleep_until $(($(next_poll 1) + 2))
+      [ "$setup" = proxy ] || sleep_until $(($(next_poll 1) + 2)) # a proxy's routes never change
       inject "$fault" $((turn++ % 3))
-      sleep 33 # until a pull that the repair has broken has timed out
+      sleep "$rest" # by default, until a pull that the repair has broken has timed out
     done
   done
   kill -TERM "${pids[@]}"
@@ -69,7 +70,7 @@ start_cluster() {
   case $setup in
   floating) flags=(--floating 10.0.0.20,10.0.0.21,10.0.0.22) endpoints="10.0.0.20:8081;10.0.0.21:8081;10.0.0.22:8081" ;;
   haproxy) flags=(--balancer 10.0.0.5) endpoints=10.0.0.5:8081 ;;
-  neither) endpoints=127.0.0.1:8081 ;;
+  proxy | neither) endpoints=127.0.0.1:8081 ;;
   *) echo "unknown set-up $setup" >&2; exit 2 ;;
   esac
   "$raftmq" config init "$file" --hosts 10.0.0.10,10.0.0.11,10.0.0.12 "${flags[@]}" >/dev/null
@@ -96,7 +97,10 @@ start_cluster() {
   eventually "shop has rights" "$raftmq" acl allow shop pub,sub 'Topic:*' 'Group:*' -c "$file"
   eventually "authentication is on" "$raftmq" acl on --access-key admin --secret-key-file "$dir/password" -c "$file"
   ROCKETMQ_SECRET_KEY=$(cat "$dir/password")
-  [ "$setup" != neither ] || "$raftmq" proxy -n "$namesrv" >"$journals/proxy.log" 2>&1 &
+  case $setup in
+  proxy) "$raftmq" proxy -n "$namesrv" --remoting-listen 127.0.0.1:8080 >"$journals/$setup-proxy.log" 2>&1 & ;;
+  neither) "$raftmq" proxy -n "$namesrv" >"$journals/$setup-proxy.log" 2>&1 & ;;
+  esac
   export ROCKETMQ_ACCESS_KEY=shop ROCKETMQ_SECRET_KEY
   export ROCKETMQ_{PRODUCER,CONSUMER}_ACCESS_KEY=shop ROCKETMQ_{PRODUCER,CONSUMER}_SECRET_KEY="$ROCKETMQ_SECRET_KEY" # for Spring
 }
@@ -110,6 +114,7 @@ start_clients() {
     esac
   done
   for pair in "${pairs[@]}"; do ROCKETMQ_ACCESS_KEY=admin create_topic "$setup-${pair//[^a-z0-9]/-}"; done
+  [ "$setup" != proxy ] || namesrv=127.0.0.1:8080
   lanes=3 patience=240 # a lane for each broker group; clients wait for two polls to start
   for client in ${clients//,/ }; do
     case $client in

@@ -16,8 +16,8 @@
 #   frozen          SIGSTOP of the leader's node, which stays so
 #   rolling         SIGTERM to each node in turn, started again when it has gone
 # The mode "table" runs alone, as root on Linux, and prints the table that docs/performance.md summarizes; see failover-table.sh. Its options and defaults:
-#   setups=floating,haproxy,neither  faults=kill,freeze,power,partition,rolling  count=3 (trials)  last=40  rate=4  queues=3
-#   clients=(all but grpc-rust, which is slow to build); and dir, raftmq, journals and latency as below
+#   setups=floating,haproxy,proxy,neither  faults=kill,freeze,power,partition,rolling  count=3 (trials)  last=40  rest=33 (seconds after a repair)
+#   rate=4  queues=3  clients=(all but grpc-rust, which is slow to build); and dir, raftmq, journals and latency as below
 #
 # Options: count=20 (faults of each mode) pause=5 (seconds between faults) down=5 last=45 groups=1 rate=200 (messages a second)
 #   queues=8 (of the topic, in each group)  clients=go,java-5.5.0 (see compat-pair.sh; grpc-java and grpc-go are gRPC clients)
@@ -35,12 +35,12 @@
 set -euo pipefail
 
 count=20 pause=5 down=5 last=45 groups=1 rate=200 queues=8 window=0s clients=go,java-5.5.0 dir= port=23000 raftmq=${TEST_BINARY:-} out=failover.json journals= latency=no
-setups=floating,haproxy,neither faults=kill,freeze,power,partition,rolling
+setups=floating,haproxy,proxy,neither faults=kill,freeze,power,partition,rolling rest=33
 [[ " $* " != *" table "* ]] || count=3 last=40 rate=4 queues=3 clients=java-4.9.8,java-5.5.0,spring-2.3.6,go,cpp,node,grpc-java,grpc-go,grpc-python,grpc-node
 modes=()
 for argument in "$@"; do
   case $argument in
-  setups=* | faults=* | count=* | pause=* | down=* | last=* | groups=* | rate=* | queues=* | window=* | clients=* | dir=* | port=* | raftmq=* | out=* | journals=* | latency=yes | latency=no)
+  setups=* | faults=* | count=* | pause=* | down=* | last=* | rest=* | groups=* | rate=* | queues=* | window=* | clients=* | dir=* | port=* | raftmq=* | out=* | journals=* | latency=yes | latency=no)
     printf -v "${argument%%=*}" %s "${argument#*=}"
     ;;
   kill | crash | term | transfer | stop | dead-leader | dead-follower | dead-node | frozen | rolling | table) modes+=("$argument") ;;

@@ -2,6 +2,7 @@ package compat
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -39,7 +40,7 @@ type cluster struct {
 
 // run runs a command that takes the NameServers' addresses, and returns what it printed.
 func (c *cluster) run(ctx context.Context, args ...string) (string, error) {
-	return runRaftmqAs(ctx, c.operator, append(args, "-n", c.namesrvList())...)
+	return runRaftmqAs(ctx, c.operator, append(args, "-n", cmp.Or(os.Getenv("COMPAT_ADMIN_NAMESRV"), c.namesrvList()))...)
 }
 
 // mustRun is run for a command that has to succeed.

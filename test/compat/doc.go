@@ -18,6 +18,8 @@
 //	COMPAT_CLIENTS  clients for TestAccessOfStockClients and TestFeaturesWithCredentials besides Go's, such as "java-5.5.0 node cpp". Default: none
 //	REQUIRE         if not empty, a client that cannot be built fails its tests instead of skipping them
 //
+// A proxy relays no admin requests. If NAMESRV_ADDR is one, COMPAT_ADMIN_NAMESRV names the NameServers for those.
+//
 // With NAMESRV_ADDR, the clients of TestTraces take their credentials from the variables that users_test.go names.
 //
 // # Flow

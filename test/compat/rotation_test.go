@@ -130,8 +130,9 @@ type secureCluster struct {
 	clients  files
 }
 
-// newSecureCluster changes only the ports and the data directory of the file that config init writes.
-func newSecureCluster(t *testing.T) *secureCluster {
+// newSecureCluster changes only the ports and the data directory of the file that config init writes, and then
+// makes the edits.
+func newSecureCluster(t *testing.T, edits ...func(files)) *secureCluster {
 	c := &secureCluster{t: t, clients: newFiles(t)}
 	made := c.initialize("--secure")
 	for i := range 3 {
@@ -143,6 +144,9 @@ func newSecureCluster(t *testing.T) *secureCluster {
 	}
 	made.edit(`data_dir = .*`, `data_dir = "data"`)
 	made.edit(`namesrv \{`, `namesrv {`+"\n"+`addrs = ["`+strings.Join(c.namesrv, `", "`)+`"]`)
+	for _, edit := range edits {
+		edit(made)
+	}
 	for _, m := range c.machines {
 		m.copyFrom(made, append(m.certificates(), "cluster.hcl", "raft.secret", "namesrv.secret", "admin.token", "admin.password", "tls/ca.pem")...)
 		for _, service := range services {

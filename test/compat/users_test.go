@@ -60,6 +60,17 @@ func usersFromEnvironment() users {
 // both is the user of the drivers that send and consume with one login.
 var both = login{"both", "both-secret"}
 
+const testTopics, testGroups = " Topic:Test* Topic:java_* Topic:tenant-1%java_*", " Group:Test* Group:java_* Group:tenant-1%java_*" // see unique, Cluster.java
+
+// leastRights are the arguments of "acl allow" for the users of the tests.
+var leastRights = []string{
+	"publisher pub Topic:RMQ_SYS_TRACE_TOPIC" + testTopics,
+	"subscriber sub" + testTopics + testGroups,
+	"subscriber pub Topic:RMQ_SYS_TRACE_TOPIC Topic:DefaultCluster_REPLY_TOPIC",
+	"subscriber pub Topic:rmq_sys_TRACE_DATA_DefaultRegion", // the trace topic of the C++ client
+	"both pub,sub" + testTopics + testGroups,
+}
+
 // requireCredentials turns authentication and authorization on. Producers and consumers get different users, each with
 // the fewest rights that it needs. The test fails if a broker refuses any request: clients do not report the refusal of
 // what they do in the background, such as a heartbeat or a trace.
@@ -73,14 +84,7 @@ func (c *ownCluster) requireCredentials() {
 		}
 		c.raftmq("user", "create", l.user, fmt.Sprint("--super=", l == c.operator), "--password-file", file, "-n", c.namesrvList(), "--timeout", settle.String())
 	}
-	const topics, groups = " Topic:Test* Topic:java_* Topic:tenant-1%java_*", " Group:Test* Group:java_* Group:tenant-1%java_*" // see unique, Cluster.java
-	for _, rule := range []string{
-		"publisher pub Topic:RMQ_SYS_TRACE_TOPIC" + topics,
-		"subscriber sub" + topics + groups,
-		"subscriber pub Topic:RMQ_SYS_TRACE_TOPIC Topic:DefaultCluster_REPLY_TOPIC",
-		"subscriber pub Topic:rmq_sys_TRACE_DATA_DefaultRegion", // the trace topic of the C++ client
-		"both pub,sub" + topics + groups,
-	} {
+	for _, rule := range leastRights {
 		c.raftmq(strings.Fields("acl allow " + rule + " -n " + c.namesrvList() + " --timeout " + settle.String())...)
 	}
 	c.raftmq("acl", "on", "--yes", "--dir", c.dir)

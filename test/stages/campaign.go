@@ -29,7 +29,7 @@ func search(full bool) []phase {
 			{name: "mutants", script: "scripts/mutants.sh" + sampled(" -sample 40")},
 			{name: "latency", script: sampled("ONLY=V$(shuf -n1 -e 1 2 3 4 5 6 7 8 10)_ ") + "scripts/measure/availability.sh 5"},
 			{name: "failover-table", script: "scripts/measure/failover.sh count=1 table" +
-				sampled(" setups=$(shuf -n1 -e floating haproxy neither) faults=$(shuf -n1 -e kill freeze power partition rolling)")},
+				sampled(" setups=$(shuf -n1 -e floating haproxy proxy neither) faults=$(shuf -n1 -e kill freeze power partition rolling)")},
 			{name: "size", script: "scripts/measure/size.sh" + sampled(" 300 3000")},
 			{name: "overload", script: "scripts/overload.sh" + sampled(" 2")},
 			// These start many JVMs or clients at once, which time out beside other suites.
@@ -39,6 +39,8 @@ func search(full bool) []phase {
 			{name: "default-consumers", tests: &goTest{flags: "-timeout 30m", packages: "./test/defaults", args: "-java 5.5.0"}},
 			{name: "credentials", tests: &goTest{env: `COMPAT_CLIENTS='java-4.9.8 java-5.5.0 spring-2.3.6 node cpp'`, dir: "test/compat",
 				flags: "-timeout 20m -run 'TestAccessOfStockClients|TestFeaturesWithCredentials'", packages: "."}},
+			{name: "remoting-proxy", tests: &goTest{dir: "test/compat", flags: "-timeout 20m -run TestClientsThroughAProxy", packages: ".",
+				args: "-proxy 'go java-4.9.8 java-5.5.0 node cpp'"}},
 			{name: "migration", script: "scripts/migration-check.sh version=5.5.0 && scripts/migration-check.sh version=4.9.7"},
 			{name: "migration-guide", script: "scripts/migration-guide.sh"},
 			{name: "migration-producers", script: "scripts/migration-check.sh order=producers"},

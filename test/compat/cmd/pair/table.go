@@ -12,7 +12,7 @@ import (
 
 // The set-ups and the faults of scripts/measure/failover-table.sh.
 var (
-	setups     = []string{"floating", "haproxy", "neither"}
+	setups     = []string{"floating", "haproxy", "proxy", "neither"}
 	faultKinds = []string{"kill", "freeze", "power", "rolling", "partition", "return"}
 )
 
@@ -93,10 +93,12 @@ func cell(e pair.Effect) string {
 	return text
 }
 
-// missesGoal reports whether Java consumers paused, or sends failed, for longer than the set-up should allow.
+// missesGoal reports whether consumers paused, or sends failed, for longer than the set-up should allow.
 func missesGoal(setup, client string, e pair.Effect) bool {
 	java := strings.Contains(client, "java")
 	switch {
+	case setup == "proxy":
+		return e.Pause > 5000
 	case e.Kind == "partition" || e.Kind == "return":
 		return false
 	case setup == "neither":

@@ -64,12 +64,21 @@ final class Cluster implements AutoCloseable {
             return producer();
         }
         if (operator == null) {
-            operator = start(new DefaultMQProducer(unique("pg"), Users.OPERATOR.hook()));
+            operator = start(new DefaultMQProducer(unique("pg"), Users.OPERATOR.hook()), adminNamesrv());
         }
         return operator;
     }
 
+    /** The NameServers for admin requests, which a proxy does not relay. */
+    String adminNamesrv() {
+        return System.getenv().getOrDefault("COMPAT_ADMIN_NAMESRV", namesrv);
+    }
+
     <P extends DefaultMQProducer> P start(P producer) throws Exception {
+        return start(producer, namesrv);
+    }
+
+    private <P extends DefaultMQProducer> P start(P producer, String namesrv) throws Exception {
         producer.setNamesrvAddr(namesrv);
         producer.setInstanceName(unique("p")); // else all clients of the process share one connection and id
         producer.setSendMsgTimeout(REQUEST_TIMEOUT);

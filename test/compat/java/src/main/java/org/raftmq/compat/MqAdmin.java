@@ -18,7 +18,7 @@ final class MqAdmin {
     static String run(Cluster c, String... args) {
         List<String> line = new ArrayList<>(Arrays.asList(args));
         line.add("-n");
-        line.add(c.namesrv);
+        line.add(c.adminNamesrv());
         String output = output(line.toArray(new String[0]));
         Case.check(!EXCEPTION.matcher(output).find(), "mqadmin %s: %s", line, head(output));
         Case.check(!output.contains("usage: mqadmin"), "mqadmin %s printed its usage: %s", line, head(output));

@@ -94,7 +94,7 @@ final class RightsCases {
     private static String raftmq(Cluster c, String... args) throws Exception {
         List<String> line = new ArrayList<>(Arrays.asList(args));
         line.add(0, System.getenv().getOrDefault("TEST_BINARY", "raftmq"));
-        line.addAll(Arrays.asList("-n", c.namesrv, "-o", "json"));
+        line.addAll(Arrays.asList("-n", c.adminNamesrv(), "-o", "json"));
         Process process = new ProcessBuilder(line).redirectErrorStream(true).start();
         try (BufferedReader reader = new BufferedReader(new InputStreamReader(process.getInputStream(), StandardCharsets.UTF_8))) {
             String output = reader.lines().collect(Collectors.joining("\n"));
