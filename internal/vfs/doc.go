@@ -11,7 +11,7 @@
 //
 // os.go passes calls to the kernel, sys_*.go and os_*.go hold what differs between systems, discard.go removes files on disks that are full,
 // remove_linux.go frees large files in steps, allocate_linux.go asks
-// for the space that a file lacks. mem.go implements FS for Mem, memfile.go the content of one file
+// for the space that a file lacks. cache*.go work with the page cache, and memcache.go models one. mem.go implements FS for Mem, memfile.go the content of one file
 // in pages, memhandle.go an open file, memtree.go the directory tree with the operations that await SyncDir, memcrash.go
 // the state after a power cut or a kill, memfault.go the hooks that fail, delay and hang operations. scaled.go makes stores start with small files.
 //

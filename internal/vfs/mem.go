@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/raftmq/raftmq/internal/diskshare"
 )
 
 // Mem is a file system in memory that knows what of it is durable. Its root exists; relative and absolute
@@ -22,6 +24,8 @@ type Mem struct {
 	halted bool // see Halt
 
 	hooks
+	cache memCache
+	disk  diskshare.Disk
 }
 
 // NewMem returns an empty Mem of unlimited capacity.

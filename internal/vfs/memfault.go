@@ -46,7 +46,6 @@ type Op struct {
 	Path   string // as the caller named it; of a rename or link, the old name
 	Offset int64  // of a read or write; the size of a truncation or preallocation
 	Length int    // bytes of a read or write
-	Ahead  int64  // bytes that a ReadAheadAt asks a disk for
 	// Short is set by a hook that fails a write: so many bytes are written nevertheless.
 	Short int
 }

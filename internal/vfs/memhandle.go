@@ -15,16 +15,18 @@ type memHandle struct {
 	closed   atomic.Bool
 }
 
-func (h *memHandle) ReadAt(b []byte, off int64) (int, error) { return h.ReadAheadAt(b, off, 0) }
+func (h *memHandle) ReadAt(b []byte, off int64) (int, error) { return h.read(b, off, true) }
 
-func (h *memHandle) ReadAheadAt(b []byte, off, ahead int64) (int, error) {
-	op := Op{Kind: OpRead, Path: h.name, Offset: off, Length: len(b), Ahead: ahead}
+// read adds the bytes to the page cache if keep is set.
+func (h *memHandle) read(b []byte, off int64, keep bool) (int, error) {
+	op := Op{Kind: OpRead, Path: h.name, Offset: off, Length: len(b)}
 	if err := h.begin(&op); err != nil {
 		return 0, h.wrap(op, err)
 	}
 	if off < 0 {
 		return 0, h.wrap(op, fs.ErrInvalid)
 	}
+	h.mem.cache.load(h.node, span{off, int64(len(b))}, keep)
 	h.mem.mu.RLock()
 	n := h.node.readAt(b, off)
 	h.mem.mu.RUnlock()

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"sort"
+	"sync/atomic"
 	"syscall"
 )
 
@@ -81,7 +82,8 @@ func (osFS) Usage(dir string) (total, available int64, err error) { return usage
 // osFile is an *os.File whose Sync leaves out what reading the data back does not need.
 type osFile struct {
 	*os.File
-	fd int
+	fd         int
+	hidesCache atomic.Bool // the file system cannot tell what is cached
 }
 
 func openOS(name string, flag int) (File, error) {
@@ -102,16 +104,6 @@ func (f *osFile) Sync() error {
 func (f *osFile) StartSync(off, size int64) { startSync(f.fd, off, size) }
 
 func (f *osFile) Alone() bool { return alone(f.fd) }
-
-func (f *osFile) ReadAheadAt(b []byte, off, ahead int64) (int, error) {
-	if ahead > int64(len(b)) {
-		if readCached(f.fd, b, off) {
-			return len(b), nil
-		}
-		willNeed(f.fd, off, ahead)
-	}
-	return f.ReadAt(b, off)
-}
 
 func (f *osFile) Size() (int64, error) {
 	info, err := f.Stat()

@@ -28,19 +28,18 @@ func syncAll(fd int) error { return unix.Syncfs(fd) }
 
 func lockFile(fd int) error { return unix.Flock(fd, unix.LOCK_EX|unix.LOCK_NB) }
 
-// readCached reads b if the page cache has all of it. A file system that cannot tell has nothing.
-func readCached(fd int, b []byte, off int64) bool {
-	n, err := unix.Preadv2(fd, [][]byte{b}, off, unix.RWF_NOWAIT)
-	return err == nil && n == len(b)
-}
-
 // seekData returns where a file has data at or behind off; none: there is no more. What was preallocated and not written counts as none.
 func seekData(fd int, off int64) (at int64, none bool, err error) {
 	at, err = unix.Seek(fd, off, unix.SEEK_DATA)
 	return at, err == unix.ENXIO, err
 }
 
-func willNeed(fd int, off, size int64) { _ = unix.Fadvise(fd, off, size, unix.FADV_WILLNEED) } // it is only advice
+// deviceOf returns the number of the device that holds dir, or 0 if that is unknown.
+func deviceOf(dir string) uint64 {
+	var st unix.Stat_t
+	_ = unix.Stat(dir, &st)
+	return uint64(st.Dev)
+}
 
 func usage(dir string) (total, available int64, err error) {
 	var st unix.Statfs_t

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"syscall"
 
+	"github.com/raftmq/raftmq/internal/diskshare"
 	"github.com/raftmq/raftmq/internal/errno"
 )
 
@@ -14,9 +15,15 @@ type File interface {
 	io.ReaderAt
 	io.WriterAt
 	io.Closer
-	// ReadAheadAt is ReadAt for one who reads on: if b must come from the disk, the disk is asked at once for all of the ahead bytes from off on.
-	// Without that, reads that skip a part each time cost it a small request each.
-	ReadAheadAt(b []byte, off, ahead int64) (int, error)
+	// ReadCached fills b if that needs no wait for the disk. Otherwise it returns ErrNotCached, and the disk may have begun
+	// to read b. Where the system cannot tell, it returns errors.ErrUnsupported.
+	ReadCached(b []byte, off int64) error
+	// IsCached reports whether the page cache has all of a range. It is true where the system cannot tell.
+	IsCached(off, size int64) bool
+	// Prefetch asks the disk for what the page cache lacks of a range, and does not wait for it.
+	Prefetch(off, size int64)
+	// ReadOnce is ReadAt for bytes that are not needed again. On Linux it leaves the page cache as it found it.
+	ReadOnce(b []byte, off int64) (int, error)
 	// Sync makes written data and the size durable (fdatasync). An error is final for the file: the page
 	// cache may have lost what it held, so callers latch and never retry (design D11).
 	Sync() error
@@ -66,4 +73,6 @@ type FS interface {
 	Lock(name string) (io.Closer, error)
 	// Usage returns the total and the available bytes of the file system that holds dir.
 	Usage(dir string) (total, available int64, err error)
+	// Disk returns the account of the disk that holds dir, which all its users in this process share.
+	Disk(dir string) *diskshare.Disk
 }

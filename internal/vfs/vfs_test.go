@@ -85,11 +85,15 @@ func TestFileContent(t *testing.T) {
 		if n, err := f.ReadAt(b, 4_995); n != 5 || err != io.EOF {
 			t.Fatalf("a read across the end gave %d, %v", n, err)
 		}
-		if n, err := f.ReadAheadAt(b, 4_995, 100_000); n != 5 || err != io.EOF {
-			t.Fatalf("the same with more to come gave %d, %v", n, err)
+		if n, err := f.ReadOnce(b, 4_995); n != 5 || err != io.EOF {
+			t.Fatalf("a one-time read across the end gave %d, %v", n, err)
 		}
-		if n, err := f.ReadAheadAt(b, 0, 100_000); n != 10 || err != nil || string(b[:4]) != "hel\x00" {
-			t.Fatalf("a read with more to come gave %d, %v: %q", n, err, b)
+		if err := f.ReadCached(b, 4_995); err == nil {
+			t.Fatal("the page cache has bytes beyond the end")
+		}
+		f.Prefetch(0, 100_000)
+		if n, err := f.ReadOnce(b, 0); n != 10 || err != nil || string(b[:4]) != "hel\x00" {
+			t.Fatalf("a one-time read gave %d, %v: %q", n, err, b)
 		}
 	})
 }

@@ -87,11 +87,19 @@ func (l *Log) syncLocked(seg *segment) error {
 	if failure != nil {
 		return failure
 	}
-	defer l.syncTimes.note(time.Now())
+	defer l.noteSync(time.Now())
 	if err := l.calls.watch(seg.file.Sync); err != nil {
 		return l.fail(err)
 	}
 	return nil
+}
+
+// noteSync records an fsync that has just ended. It needs syncing.
+func (l *Log) noteSync(began time.Time) {
+	l.syncTimes.note(began)
+	end := l.NextPosition()
+	l.disk.Synced(time.Since(began), min(max(int64(end-l.notedEnd), 0), l.opts.UnsyncedBytesMax))
+	l.notedEnd = end
 }
 
 // runFlusher syncs behind unsynced appends: at once, in FlushAsync after FlushInterval or as soon as a quarter of W is unsynced, so that no

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/raftmq/raftmq/internal/diskshare"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/internal/wait"
@@ -63,6 +64,9 @@ type Log struct {
 	closed   bool
 
 	stretches stretches // what readers of old messages share
+	streams   streams
+	cold      coldPart
+	disk      *diskshare.Disk
 
 	spare       atomic.Pointer[spare] // ready for the next roll, or nil; whoever swaps it out owns it
 	spareNumber atomic.Int64
@@ -76,6 +80,7 @@ type Log struct {
 	running     sync.WaitGroup
 
 	syncTimes syncTimes
+	notedEnd  offset.Physical // the end of the log at the last fsync; syncing protects it
 }
 
 // activeLocked returns the segment that is appended to. It needs mu; who holds writing uses w.active.

@@ -239,6 +239,7 @@ func newLog(o Options, side *sideFile, r *recovery) *Log {
 		cache:    tailCache{limit: o.TailCacheBytes},
 		calls:    storageCalls{clock: awake.New(StallGap)},
 		setAside: slices.Clone(r.files.setAside),
+		disk:     o.FS.Disk(o.Dir),
 		failed:   make(chan struct{}),
 		dirty:    wait.NewBell(),
 		filling:  wait.NewBell(),

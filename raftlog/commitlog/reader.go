@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/vfs"
 )
 
 // ReadAhead is the most that a Reader reads at once, in bytes, and what it asks a disk for. An fsync may have to wait for that: with 1 MiB
@@ -49,10 +50,29 @@ func (r *Reader) leave() {
 // SubRecord is Log.ReadSubRecord for a known size. When it must read the disk it reads on to until, exclusive, for the calls that
 // follow; until may lie before the end of this sub-record, and ReadAhead is the limit. The result is valid until the next call.
 func (r *Reader) SubRecord(pos offset.Physical, size uint32, until offset.Physical) (SubRecord, error) {
+	return r.subRecord(pos, size, until, true)
+}
+
+// ErrNotCached is the error of CachedSubRecord for a sub-record that has to come from the disk. It is never wrapped.
+var ErrNotCached = vfs.ErrNotCached
+
+// CachedSubRecord is SubRecord, but returns ErrNotCached instead of asking the disk for this sub-record and its close
+// neighbours alone, so that the caller can call Log.Fetch first. It still waits for what Readers share, and on systems
+// that cannot tell what is cached.
+func (r *Reader) CachedSubRecord(pos offset.Physical, size uint32, until offset.Physical) (SubRecord, error) {
+	return r.subRecord(pos, size, until, false)
+}
+
+func (r *Reader) subRecord(pos offset.Physical, size uint32, until offset.Physical, waits bool) (SubRecord, error) {
 	if sub, ok := r.log.cachedSubRecord(pos, size); ok {
 		return sub, nil
 	}
-	if r.holds(pos, size) || r.share(pos, size, until) || r.fill(pos, size, until) && r.holds(pos, size) {
+	if !r.holds(pos, size) && !r.share(pos, size, until) {
+		if missed := r.fill(pos, size, until, waits); missed {
+			return SubRecord{}, ErrNotCached
+		}
+	}
+	if r.holds(pos, size) {
 		sub, err := DecodeSubRecord(r.read()[pos-r.at:][:size], true)
 		if err == nil && sub.Size == size {
 			return sub, nil
@@ -89,9 +109,9 @@ func (r *Reader) share(pos offset.Physical, size uint32, until offset.Physical) 
 	return r.holds(pos, size)
 }
 
-// fill reads the sub-record, and on to until, or what of it lies in one segment and fits. It reports whether it did. Who shares what lies near reads no more than
-// the sub-record, which lay in two stretches.
-func (r *Reader) fill(pos offset.Physical, length uint32, until offset.Physical) bool {
+// fill reads the sub-record, and on to until, or what of it lies in one segment and fits. Who shares what lies near reads no more than
+// the sub-record, which lay in two stretches. Unless it waits, it reads nothing that the page cache lacks, and reports that.
+func (r *Reader) fill(pos offset.Physical, length uint32, until offset.Physical, waits bool) (missed bool) {
 	r.leave()
 	end := pos + offset.Physical(length)
 	if until < end || r.ahead && length <= sharedMax {
@@ -110,9 +130,19 @@ func (r *Reader) fill(pos offset.Physical, length uint32, until offset.Physical)
 	if r.own == nil {
 		r.own = readBuffers.Get().(*[ReadAhead]byte)
 	}
+
 	call := r.log.calls.begin()
-	n, _ := f.seg.file.ReadAheadAt(r.own[:min(size, f.size)], f.seg.fileOffset(pos), f.size)
-	r.log.calls.end(call)
+	defer r.log.calls.end(call)
+	b, off := r.own[:min(size, f.size)], f.seg.fileOffset(pos)
+	n := len(b)
+	if err := f.seg.file.ReadCached(b, off); err == ErrNotCached && !waits {
+		return true
+	} else if err != nil {
+		if f.size > int64(len(b)) {
+			f.seg.file.Prefetch(off, f.size)
+		}
+		n, _ = f.seg.file.ReadAt(b, off)
+	}
 	r.at, r.size = pos, n
-	return true
+	return false
 }

@@ -3,7 +3,6 @@ package commitlog
 import (
 	"bytes"
 	"errors"
-	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -104,26 +103,26 @@ func TestReaderAsksForWhatFollows(t *testing.T) {
 	all := entriesFrom(1, 1, 100, 1000, 300, ReadAhead, 600)
 	must(t, l.Append(all))
 	subs := placedIn(t, l, all)
-	var asked []int64
-	defer m.AddHook(func(op *vfs.Op) error {
-		if op.Kind == vfs.OpRead {
-			asked = append(asked, op.Ahead)
-		}
-		return nil
-	})()
 	last := subs[len(subs)-1]
-	for _, ahead := range []bool{false, true} {
-		for _, s := range []placed{subs[0], last} {
-			r := l.Reader(ahead)
-			if _, err := r.SubRecord(s.pos, s.want.Size, 0); err != nil {
-				t.Fatal(err)
-			}
-			r.Close()
+	for _, c := range []struct {
+		sub   placed
+		ahead bool
+		want  int64
+	}{
+		{subs[0], false, int64(subs[0].want.Size)},
+		{last, false, int64(last.want.Size)},
+		{subs[0], true, ReadAhead},
+		{last, true, int64(l.NextPosition() - last.pos)},
+	} {
+		m.DropCache()
+		r := l.Reader(c.ahead)
+		if _, err := r.SubRecord(c.sub.pos, c.sub.want.Size, 0); err != nil {
+			t.Fatal(err)
 		}
-	}
-	want := []int64{int64(subs[0].want.Size), int64(last.want.Size), ReadAhead, int64(l.NextPosition() - last.pos)}
-	if !slices.Equal(asked, want) {
-		t.Errorf("asked for %v bytes, want %v", asked, want)
+		r.Close()
+		if got := m.CacheStats(); got.Requests != 1 || got.Read < c.want || got.Read > c.want+8192 {
+			t.Errorf("at %d with ahead %t, the disk has done %+v, want %d bytes", c.sub.pos, c.ahead, got, c.want)
+		}
 	}
 }
 

@@ -2,19 +2,25 @@ package commitlog
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
-// scrubChunk is how much is read between two looks at the clock.
-const scrubChunk = 256 << 10
+const (
+	// scrubChunk is how much is read at once, and between two looks at the clock.
+	scrubChunk = 256 << 10
+	// scrubYield is how many times slower a scrub reads while others need the disk.
+	scrubYield = 8
+)
 
 // Scrub reads and verifies every sealed segment, oldest first, at no more than rate bytes a second, and returns nil when it has reached
 // the segment that is appended to, a *DamageError at the first record that is bad, or the error of ctx. OnDamage is called as for any
 // other read. progress, if not nil, is told of every piece that was read. It may run beside everything else; what retention removes
 // under it is left out. The page cache may answer for what was written lately: damage on the disk shows once it does not.
+//
+// It leaves the page cache as it found it. While consumers read from the disk or commits are slow, it keeps an eighth of
+// its rate.
 //
 // It ends at the latest where the log ended at the call, so it also ends on a log that grows faster than rate.
 func (l *Log) Scrub(ctx context.Context, rate int64, progress func(bytes int64)) error {
@@ -29,49 +35,41 @@ func (l *Log) Scrub(ctx context.Context, rate int64, progress func(bytes int64))
 func (l *Log) ScrubFrom(ctx context.Context, first offset.Index, rate int64, progress func(index offset.Index, bytes int64)) error {
 	p := pacer{rate: rate, began: time.Now()}
 	end := l.NextIndex()
-	var record []byte
-	for index := first; index < end; index++ {
-		f, err := withPlaces(l, func() (found, error) { return l.findSealed(&index) })
-		if err == ErrNotFound {
+	r := onceReader{log: l}
+	for index := first; ; {
+		var isSealed bool
+		if index, isSealed = l.firstSealed(index); !isSealed || index >= end {
 			return nil
 		}
+		_, err := r.next(index, end-1, scrubChunk)
+		if err == ErrNotFound { // retention has removed it
+			index++
+			continue
+		}
 		if err != nil {
-			l.suspect(err)
 			return err
 		}
-		record = slices.Grow(record[:0], int(f.size))[:f.size]
-		if _, err = l.readInto(f, record); err == nil {
-			_, err = l.checkRecord(f, record)
+
+		weight := int64(1)
+		if l.disk.IsNeeded() {
+			weight = scrubYield
 		}
-		f.seg.release()
-		if err != nil && !l.removedSince(f.removals) {
-			l.suspect(err)
-			return err
-		}
-		progress(index, f.size)
-		if err := p.pace(ctx, f.size); err != nil {
-			return err
+		for _, size := range r.sizes {
+			progress(index, size)
+			index++
+			if err := p.pace(ctx, weight*size); err != nil {
+				return err
+			}
 		}
 	}
-	return nil
 }
 
-// findSealed looks up the record of index, or the first retained one behind it. ErrNotFound: it is in the segment that is appended to.
-func (l *Log) findSealed(index *offset.Index) (found, error) {
+// firstSealed returns index, or the first retained one behind it. ok is false if that is in no sealed segment.
+func (l *Log) firstSealed(index offset.Index) (_ offset.Index, ok bool) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	*index = max(*index, l.first.index)
-	if l.closed || *index >= l.next.index {
-		return found{}, ErrNotFound
-	}
-	seg := l.segmentOfIndexLocked(*index)
-	if seg == l.activeLocked() {
-		return found{}, ErrNotFound
-	}
-	if err := l.awakeLocked(seg); err != nil {
-		return found{}, err
-	}
-	return l.takeLocked(seg, int(*index-seg.first.index)), nil
+	index = max(index, l.first.index)
+	return index, !l.closed && index < l.activeLocked().first.index
 }
 
 // pacer holds a rate.

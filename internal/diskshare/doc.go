@@ -1,0 +1,25 @@
+// Package diskshare divides the time of one disk among the members of a node (design D54). Commits and consumers
+// without a lag never wait for it. Readers of a backlog are slowed down while they delay commits, and housekeeping
+// while anybody else needs the disk.
+//
+// # What it is not
+//
+// It neither reads nor sleeps, and has no settings: callers report what they did, and ask how long to wait. It does not
+// see other processes. Disk space is the business of raftlog/diskspace.
+//
+// # Flow
+//
+// A Disk collects the fsyncs and the reads of an interval. If the reads have made the fsyncs slow, it sets a limit
+// below their rate. Otherwise it raises the limit, and removes it once nobody reaches it. Reads are paid for
+// afterwards, so a read from the page cache costs nothing.
+//
+// # Invariants
+//
+//  1. There is no limit on a disk that has no commits, or that answers reads quickly.
+//  2. The limit is at least a third of the rate at which the reads delayed commits, and at least twice the rate at
+//     which the logs grow, so that a consumer can catch up.
+//
+// # Concurrency
+//
+// A Disk is safe for concurrent use, and its mutex is a leaf.
+package diskshare

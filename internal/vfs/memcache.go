@@ -1,0 +1,104 @@
+package vfs
+
+import (
+	"errors"
+	"sync"
+	"sync/atomic"
+
+	"github.com/raftmq/raftmq/internal/diskshare"
+)
+
+// CacheStats counts what the page cache of a Mem has done since DropCache.
+type CacheStats struct {
+	Misses   int   // calls of ReadCached that failed
+	Requests int   // runs of pages that were read from the disk
+	Read     int64 // the bytes of those
+	Cached   int64 // the bytes that are in the cache now
+}
+
+// memCache models a page cache of unlimited size, in which requests take no time. Writes pass it by.
+type memCache struct {
+	enabled atomic.Bool
+	mu      sync.Mutex
+	pages   map[cachedPage]bool
+	stats   CacheStats
+}
+
+type cachedPage struct {
+	file   *node
+	number int64
+}
+
+// DropCache empties the page cache and resets its counters. Until the first call, a Mem is a file system that cannot
+// tell what is cached.
+func (m *Mem) DropCache() {
+	m.cache.mu.Lock()
+	defer m.cache.mu.Unlock()
+	m.cache.pages, m.cache.stats = map[cachedPage]bool{}, CacheStats{}
+	m.cache.enabled.Store(true)
+}
+
+// CacheStats returns the counters of the page cache.
+func (m *Mem) CacheStats() CacheStats {
+	m.cache.mu.Lock()
+	defer m.cache.mu.Unlock()
+	stats := m.cache.stats
+	stats.Cached = int64(len(m.cache.pages)) * pageSize
+	return stats
+}
+
+// Disk returns the same account for every directory.
+func (m *Mem) Disk(string) *diskshare.Disk { return &m.disk }
+
+// uncachedLocked returns the runs of pages in s that the cache lacks. c.mu is held.
+func (c *memCache) uncachedLocked(file *node, s span) (runs []span) {
+	for at := s.off - s.off%pageSize; at < s.off+s.size; at += pageSize {
+		if !c.pages[cachedPage{file, at / pageSize}] {
+			runs = appendSpan(runs, span{at, pageSize})
+		}
+	}
+	return runs
+}
+
+// load reads the pages of s that the cache lacks from the disk, and adds them to it if keep is set.
+func (c *memCache) load(file *node, s span, keep bool) {
+	if !c.enabled.Load() {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, run := range c.uncachedLocked(file, s) {
+		c.stats.Requests++
+		c.stats.Read += run.size
+		for at := run.off; keep && at < run.off+run.size; at += pageSize {
+			c.pages[cachedPage{file, at / pageSize}] = true
+		}
+	}
+}
+
+func (h *memHandle) IsCached(off, size int64) bool {
+	c := &h.mem.cache
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return !c.enabled.Load() || len(c.uncachedLocked(h.node, span{off, size})) == 0
+}
+
+func (h *memHandle) ReadCached(b []byte, off int64) error {
+	c := &h.mem.cache
+	if !c.enabled.Load() {
+		return errors.ErrUnsupported
+	}
+	if h.IsCached(off, int64(len(b))) {
+		if n, _ := h.ReadAt(b, off); n == len(b) {
+			return nil
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.stats.Misses++
+	return ErrNotCached
+}
+
+func (h *memHandle) Prefetch(off, size int64) { h.mem.cache.load(h.node, span{off, size}, true) }
+
+func (h *memHandle) ReadOnce(b []byte, off int64) (int, error) { return h.read(b, off, false) }
