@@ -81,6 +81,7 @@ func newTestGroup(t *testing.T, n int, change func(*Options)) *testGroup {
 	g.client = remoting.NewClient(remoting.ClientOptions{Dial: g.net.Host("client").Dial})
 	for i := range n {
 		g.members = append(g.members, &testMember{name: fmt.Sprint("n", i), dir: vfs.MemDir(t), fs: vfs.NewMem()})
+		g.members[i].fs.DropCache() // so that reads take the path that they take on Linux
 	}
 	for i := range n {
 		g.start(i)

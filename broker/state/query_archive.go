@@ -467,7 +467,7 @@ func (s *State) ExportMessages(k consumequeue.Key, ordinals offset.Range, withGr
 			if u.Position >= near {
 				near = nearEnd(units[i:])
 			}
-			p, err := messageOf(r.SubRecord(u.Position, u.Size, near))
+			p, err := messageOf(s.subRecord(&r, k, units, i, near))
 			if err == nil && p.key != k {
 				err = fmt.Errorf("it is of queue %s, its unit of %s: %w", keyName(p.key), keyName(k), commitlog.ErrCorrupt)
 			}

@@ -106,7 +106,7 @@ func (s *State) appendLocal(dst []byte, k consumequeue.Key, first offset.Queue, 
 		if u.Position >= near {
 			near = nearEnd(units[n:])
 		}
-		p, err := messageOf(r.SubRecord(u.Position, u.Size, near))
+		p, err := messageOf(s.subRecord(&r, k, units, n, near))
 		if err == nil && p.key != k {
 			err = fmt.Errorf("message at %d is of queue %d/%d, its unit of %d/%d: %w", u.Position, p.key.Topic, p.key.Queue, k.Topic, k.Queue, commitlog.ErrCorrupt)
 		}

@@ -23,6 +23,7 @@
 // A pop that finds nothing is parked (long_polls.go) until a message is appended, settled or released,
 // a lease expires, or an offset is reset. Package lease ends and changes leases, with the help of ack.go. Peeks and
 // notifications scan without leasing (peek.go).
+// A pop of old messages runs on the workers for backlogs (backlog.go).
 // A pop that is over quota waits in package quota before it scans (quota.go). Archived messages are fetched in the
 // background (archive.go). The queues of a priority topic are scanned from the highest to the lowest (priority.go).
 // Where the instances of a consumer group have different filters (filters.go), a scan leaves the messages of the other

@@ -166,7 +166,7 @@ func (p *puller) serve(r *rpc.Request) error {
 	default:
 		p.offsets.Add(state.OffsetCommit{Group: q.group.Name, Topic: q.topic.Name, Queue: q.key.Queue, Offset: offset.Queue(q.header.CommitOffset)}, r)
 	}
-	if p.cold(q) && p.workers.Submit(r, func() { p.first(r, q) }) {
+	if p.passToWorker(r, q) {
 		return nil
 	}
 	p.first(r, q)
@@ -513,18 +513,21 @@ func (p *puller) suggest(q *pull, res *pullResult) int64 {
 	return 0
 }
 
-// cold reports whether the read begins outside the hot window: it may wait for the disk and must not hold up the connection.
-func (p *puller) cold(q *pull) bool {
+// passToWorker has a worker serve a pull that may wait for the disk, so that it does not hold up the connection. It
+// reports whether it did.
+func (p *puller) passToWorker(r *rpc.Request, q *pull) bool {
 	if q.light != nil { // its messages lie anywhere in the log
-		return q.hasFrom(p.State, q.from)
+		return q.hasFrom(p.State, q.from) && p.workers.Submit(r, func() { p.first(r, q) })
 	}
+	return p.cold(q) && p.workers.SubmitBacklog(r, func() { p.first(r, q) })
+}
+
+// cold reports whether a pull from a queue of a topic is likely to read from the disk.
+func (p *puller) cold(q *pull) bool {
 	if hasCopies := q.topic.Compacted() || p.State.Carried().InUse(); hasCopies && q.from < p.State.DenseFrom(q.key) { // they lie anywhere in the log
 		return true
 	}
-	buf := p.unitBuffer()
-	defer p.units.Put(buf)
-	units, err := p.State.Units((*buf)[:0], q.key, q.from, 1)
-	return err == nil && len(units) == 1 && int64(p.replicas.LogEnd()-units[0].Position) > p.settings.HotBytes()
+	return p.State.IsCold(q.key, q.from, p.settings.HotBytes())
 }
 
 func topicFlag(t *state.Topic) int32 {

@@ -4,22 +4,31 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/raftmq/raftmq/internal/wait"
 )
 
 const (
 	workerCount = 4
 	workerQueue = 256
+	// backlogDelayMax is how long after its arrival a request may be delayed. Clients wait 3 s or more.
+	backlogDelayMax = time.Second
 )
 
 // Workers do what may wait for a disk or takes long, off the connections' readers. The queue is bounded: when it is full, the caller parks or fails the
 // request, or does the work itself. They never wait for the object store; a request that does gets a goroutine of its own (archive.go).
 //
-// Searches and administration have workers and a queue of their own, so that consumers never wait behind them.
+// Searches and administration have workers and a queue of their own, so that consumers never wait behind them. So have the consumers of a
+// backlog.
 type Workers struct {
-	jobs     chan job
-	slowJobs chan job
-	turns    chan struct{} // semaphore of ServeFromArchive
-	queries  chan struct{} // semaphore of Query
+	// BacklogDelay, if set before Run, returns how long the work for a backlog should leave the disk to commits.
+	BacklogDelay func() time.Duration
+
+	backlogJobs chan job
+	jobs        chan job
+	slowJobs    chan job
+	turns       chan struct{} // semaphore of ServeFromArchive
+	queries     chan struct{} // semaphore of Query
 
 	mu      sync.Mutex // orders stop and the additions to waiting
 	stopped context.Context
@@ -41,8 +50,13 @@ func (j *job) run() {
 
 // NewWorkers returns a worker pool. Submitted work starts once Run is called.
 func NewWorkers() *Workers {
-	w := &Workers{jobs: make(chan job, workerQueue), slowJobs: make(chan job, workerQueue), turns: make(chan struct{}, archiveHandlersMax),
-		queries: make(chan struct{}, workerCount)}
+	w := &Workers{
+		backlogJobs: make(chan job, workerQueue),
+		jobs:        make(chan job, workerQueue),
+		slowJobs:    make(chan job, workerQueue),
+		turns:       make(chan struct{}, archiveHandlersMax),
+		queries:     make(chan struct{}, workerCount),
+	}
 	w.stopped, w.stop = context.WithCancel(context.Background())
 	return w
 }
@@ -53,8 +67,15 @@ func (w *Workers) Submit(r *Request, do func()) bool {
 	if r.SearchesKeys || (r.Rule != nil && r.Rule.mayBeSlow()) {
 		jobs = w.slowJobs
 	}
+	return offer(jobs, job{r, do})
+}
+
+// SubmitBacklog is Submit for a consumer whose messages are likely to come from the disk.
+func (w *Workers) SubmitBacklog(r *Request, do func()) bool { return offer(w.backlogJobs, job{r, do}) }
+
+func offer(jobs chan job, j job) bool {
 	select {
-	case jobs <- job{r, do}:
+	case jobs <- j:
 		return true
 	default:
 		return false
@@ -97,8 +118,9 @@ func (w *Workers) start(r *Request, do func()) {
 func (w *Workers) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	for range workerCount {
-		wg.Go(func() { work(ctx, w.jobs) })
-		wg.Go(func() { work(ctx, w.slowJobs) })
+		wg.Go(func() { work(ctx, w.jobs, nil) })
+		wg.Go(func() { work(ctx, w.slowJobs, nil) })
+		wg.Go(func() { work(ctx, w.backlogJobs, w.BacklogDelay) })
 	}
 	wg.Wait()
 	w.mu.Lock()
@@ -107,10 +129,16 @@ func (w *Workers) Run(ctx context.Context) {
 	w.waiting.Wait()
 }
 
-func work(ctx context.Context, jobs chan job) {
+// work runs jobs. Before each it waits as long as delay says, unless that is nil.
+func work(ctx context.Context, jobs chan job, delay func() time.Duration) {
 	for {
 		select {
 		case job := <-jobs:
+			if delay != nil {
+				if d := delay(); d > 0 {
+					wait.Sleep(ctx, min(d, backlogDelayMax-time.Since(job.r.Received)))
+				}
+			}
 			job.run()
 		case <-ctx.Done():
 			drain(jobs)

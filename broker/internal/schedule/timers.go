@@ -47,7 +47,8 @@ type Timers struct {
 	skewChecked offset.Queue // correctSkew has examined all messages before this offset
 	loaded      offset.Queue // load has read all messages before this offset, or left them to archived
 
-	archived *archivedTimers // nil until this leader has seen an archive
+	prefetcher *prefetcher
+	archived   *archivedTimers // nil until this leader has seen an archive
 }
 
 // NewTimers returns the leader task that releases scheduled messages.
@@ -127,6 +128,8 @@ func (t *Timers) Lead(ctx context.Context) {
 	t.byWall, t.loaded = nil, 0
 	t.byTimeline, t.skewChecked = nil, 0
 	t.pruneAt = [2]int{batchMessagesMax, batchMessagesMax}
+	t.prefetcher = &prefetcher{state: t.State}
+	defer t.prefetcher.running.Wait()
 	t.timeline.MarkNow()
 	wait.Repeat(ctx, t.wake, func(ctx context.Context) time.Duration {
 		pause, err := t.deliver(ctx)
@@ -181,6 +184,7 @@ func (t *Timers) deliver(ctx context.Context) (pause time.Duration, err error) {
 		batch[i].due = 0 // it has waited long enough, whatever the wall clock says now
 	}
 	batch, nextByWall := t.byWall.popDue(batch, t.wall().UnixMilli())
+	next = min(next, t.prefetcher.advance(ctx, k, t.byWall, t.wall().UnixMilli()))
 	if len(batch) == 0 {
 		if t.skewChecked < t.loaded && t.skewChecked > 0 {
 			next = 0 // correctSkew has more to examine
@@ -251,6 +255,9 @@ type released struct {
 func (t *Timers) release(ctx context.Context, p *ingest.Pending, k consumequeue.Key, all []timer) (r released, err error) {
 	var replacements []ingest.Replacement
 	for size := 0; r.done < len(all) && size < BatchBytesMax; r.done++ {
+		if r.done%prefetchChunk == 1 && t.State.ReadsDisk() { // these may be overdue, or too many for the prefetcher
+			t.State.Prefetch(k, offsetsOf(all[r.done:min(r.done+prefetchChunk, len(all))]))
+		}
 		e := all[r.done]
 		if !t.isOpen(e.at) { // recalled, or moved
 			continue
@@ -354,6 +361,7 @@ func (t *Timers) Move(ctx context.Context, before offset.Physical) error {
 func (t *Timers) moveBatch(ctx context.Context, k consumequeue.Key, batch []timer) error {
 	t.copying.Lock()
 	defer t.copying.Unlock()
+	t.State.Prefetch(k, offsetsOf(batch))
 	var replacements []ingest.Replacement
 	for _, s := range batch {
 		if !t.isOpen(s.at) {

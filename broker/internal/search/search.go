@@ -66,7 +66,7 @@ func (sr *Searcher) Step(ctx context.Context, t *state.Topic, q msgsearch.Query,
 		err = s.begin(t, q)
 	}
 	if err == nil {
-		err = s.run()
+		err = s.run(ctx)
 	}
 	if backlog.IsGone(err) { // callers would take that error for a missing topic
 		err = rpc.Refuse(rpc.ErrUnavailable, "retention is removing the oldest messages of the topic, try again")
@@ -148,10 +148,11 @@ func (s *step) peek(r *remainder) {
 	}
 }
 
-func (s *step) run() error {
+func (s *step) run(ctx context.Context) error {
 	s.began = time.Now()
 	for size := 1; len(s.queues) > 0 && s.room > 0; {
 		s.pace.Pause()
+		wait.Sleep(ctx, min(s.state.BacklogDelay(), stepTime))
 		r := s.newestQueue()
 		found, err := s.searchChunk(r, min(size, 1+chunkBytes/max(int(r.newest.Size), 1)))
 		if err != nil && s.page.Searched == 0 {
