@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -147,8 +148,7 @@ func (o *searchCommand) parts(ctx context.Context, c *client.Client, topic strin
 	return all, err
 }
 
-// run asks the broker groups in turn, because they may share machines with each other and with live traffic. With
-// --count, the turn is that of the broker group with the newest message.
+// run asks the broker groups in rounds, and prints their pages in turn.
 func (o *searchCommand) run(cmd *cobra.Command, c *client.Client, topic string) error {
 	ctx, cancel := command.WhileWritable(cmd.Context())
 	defer cancel()
@@ -160,32 +160,35 @@ func (o *searchCommand) run(cmd *cobra.Command, c *client.Client, topic string) 
 	p := &searchPrinter{out: cmd.OutOrStdout(), notes: cmd.ErrOrStderr(), asJSON: o.output.Format == "json"}
 	var failed []searchPart
 	var failures []error
+	matchesAreRare := false
 	for len(waiting) > 0 && (o.count == 0 || p.matches < o.count) {
-		q := o.query
-		if q.Limit = max(o.count-p.matches, 0); q.Limit > 0 {
-			if floor := newestFirst(waiting); q.Limit <= exactMatchesMax {
-				q.Floor = floor
-			}
-		}
-
-		part := waiting[0]
-		page, err := o.ask(ctx, c, topic, part, q)
+		queries := o.nextRound(waiting, p.matches, matchesAreRare)
+		answers := o.askAll(ctx, c, topic, waiting, queries)
 		if ctx.Err() != nil {
 			failures = append(failures, errors.New("the search was stopped"))
 			break
 		}
-		switch waiting = waiting[1:]; {
-		case client.IsUnauthorized(err):
-			p.clearProgress()
-			return err
-		case err != nil:
-			failed, failures = append(failed, part), append(failures, fmt.Errorf("broker group %s was not searched to its end: %w", part.broker, err))
-			continue
-		case page.Cursor != "":
-			waiting = append(waiting, searchPart{part.broker, page.Cursor, page.Left, cmp.Or(page.Next, part.next)})
-		}
-		if err := p.print(part.broker, page, waiting); err != nil {
-			return err
+
+		matchesAreRare = len(answers[0].page.Matches) == 0 && answers[0].page.Searched > 0
+		for i, answer := range answers {
+			part, page := waiting[0], answer.page
+			switch waiting = waiting[1:]; {
+			case client.IsUnauthorized(answer.err):
+				p.clearProgress()
+				return answer.err
+			case answer.err != nil:
+				failed = append(failed, part)
+				failures = append(failures, fmt.Errorf("broker group %s was not searched to its end: %w", part.broker, answer.err))
+				continue
+			case o.count > 0 && i > 0 && len(page.Matches) > 0: // they are found again when their turn has come
+				waiting = append(waiting, part)
+				continue
+			case page.Cursor != "":
+				waiting = append(waiting, searchPart{part.broker, page.Cursor, page.Left, cmp.Or(page.Next, part.next)})
+			}
+			if err := p.print(part.broker, page, waiting); err != nil {
+				return err
+			}
 		}
 	}
 
@@ -198,6 +201,44 @@ func (o *searchCommand) run(cmd *cobra.Command, c *client.Client, topic string) 
 		fmt.Fprintln(p.notes, "To search the rest, add: --continue", shell.Quote(strings.Join(positions, ",")))
 	}
 	return errors.Join(failures...)
+}
+
+// nextRound returns the queries for the first parts of waiting, which it may sort. Without --count, all are asked. With
+// it, only the broker group with the newest message may deliver matches. While those are rare, the others search on up
+// to their next one.
+func (o *searchCommand) nextRound(waiting []searchPart, matches int, matchesAreRare bool) []msgsearch.Query {
+	queries := slices.Repeat([]msgsearch.Query{o.query}, len(waiting))
+	if o.count == 0 {
+		return queries
+	}
+	for i := range queries {
+		queries[i].Limit, queries[i].Floor = 1, notAsked
+	}
+	first := &queries[0]
+	first.Limit, first.Floor = o.count-matches, newestFirst(waiting)
+	if first.Limit > exactMatchesMax {
+		first.Floor = time.Time{}
+	}
+	if !matchesAreRare {
+		return queries[:1]
+	}
+	return queries
+}
+
+type searchAnswer struct {
+	page msgsearch.Page
+	err  error
+}
+
+// askAll sends each query to the part at the same index, all at once.
+func (o *searchCommand) askAll(ctx context.Context, c *client.Client, topic string, parts []searchPart, queries []msgsearch.Query) []searchAnswer {
+	answers := make([]searchAnswer, len(queries))
+	var asking sync.WaitGroup
+	for i, q := range queries {
+		asking.Go(func() { answers[i].page, answers[i].err = o.ask(ctx, c, topic, parts[i], q) })
+	}
+	asking.Wait()
+	return answers
 }
 
 func (o *searchCommand) ask(ctx context.Context, c *client.Client, topic string, part searchPart, q msgsearch.Query) (page msgsearch.Page, _ error) {
