@@ -46,3 +46,26 @@ func TestReadOnceLeavesThePageCacheAsItWas(t *testing.T) {
 		t.Errorf("the cache lacks %v, want %v", got, want)
 	}
 }
+
+// BenchmarkCachedRead compares the read that reports a miss with a plain one, for a message in the page cache.
+func BenchmarkCachedRead(b *testing.B) {
+	file, err := OS().Create(filepath.Join(b.TempDir(), "f"))
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer file.Close()
+	message := make([]byte, 1200)
+	if _, err := file.WriteAt(message, 0); err != nil {
+		b.Fatal(err)
+	}
+	b.Run("ReadAt", func(b *testing.B) {
+		for b.Loop() {
+			_, _ = file.ReadAt(message, 0)
+		}
+	})
+	b.Run("ReadCached", func(b *testing.B) {
+		for b.Loop() {
+			_ = file.ReadCached(message, 0)
+		}
+	})
+}
