@@ -122,6 +122,23 @@ func TestDueMessagesAreAskedForTogether(t *testing.T) {
 	}
 }
 
+func TestHalfMessagesAreAskedForBeforeTheirChecks(t *testing.T) {
+	const count = 32
+	one(t, withoutTailCache, func(t *testing.T, g *testGroup) {
+		g.waitTransactions()
+		producer := newTransactional(g, 0)
+		for i := range count {
+			g.half(0, "T", fmt.Sprint("id", i))
+			g.send(0, "Other", 0, "", strings.Repeat("x", 70<<10), protocol.Success)
+		}
+		g.members[0].fs.DropCache()
+		g.eventually("the checks", func() bool { return producer.count() >= count })
+		if got := g.members[0].fs.CacheStats(); got.Misses > 0 || got.Requests < count {
+			t.Errorf("the disk has done %+v", got)
+		}
+	})
+}
+
 func TestLivePopDoesNotWaitForReplays(t *testing.T) {
 	const replays = 16
 	for name, replay := range map[string]func(g *testGroup, i int){
