@@ -148,14 +148,14 @@ class Cluster:
         return self.beside_live(self.pull_orders)
 
     def drain(self) -> Figures:
-        """A consumer pulls whole topics without live messages, from the disk and then from the page cache."""
-        figures = {}
-        for topic in "orders", "events":
+        """A consumer pulls whole topics without live messages, from the disk and then from the page cache, three times."""
+        rates: dict[str, list[float]] = defaultdict(list)
+        for topic in ["orders", "events"] * 3:
             self.drop_log()
             for source in "disk", "page cache":
                 found = self.bench(f"consume -t {topic} --concurrency 24 --warmup 0s")
-                figures[f"{topic} a second from the {source}"] = found["messages_per_second"]
-        return figures
+                rates[f"{topic} a second from the {source}"].append(found["messages_per_second"])
+        return {name: statistics.median(values) for name, values in rates.items()}
 
     def pops(self) -> Figures:
         """Eight receivers pop the orders of one broker group."""
