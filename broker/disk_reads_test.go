@@ -36,19 +36,22 @@ func (g *testGroup) fromDisk(read func()) vfs.CacheStats {
 func TestOldMessagesAreReadInFewRequests(t *testing.T) {
 	const count, gap = 512, 22 << 10 // each queue is too sparse for reading all that lies between, but the topic is not
 	one(t, withoutTailCache, func(t *testing.T, g *testGroup) {
+		const cloud = 500 * time.Microsecond
+		g.members[0].fs.SetReadLatency(cloud)
 		g.scatter(count, gap, "")
 		g.drain(0, "T", 0) // makes the group
 		pull := func(queues int) (read int) {
-			for from := int64(0); from < count/4; from += 32 {
+			for next := make([]int64, queues); read < queues*count/4; {
 				for queue := range queues {
-					_, all := g.pulled(0, pullFields("drain", "T", queue, from))
+					_, all := g.pulled(0, pullFields("drain", "T", queue, next[queue]))
 					read += len(all)
+					next[queue] += int64(len(all))
 				}
 			}
 			return read
 		}
 		pop := func() (read int) {
-			for range count / 32 {
+			for read < count {
 				read += len(g.pop(0, popFields("pop", "T")))
 			}
 			return read
@@ -65,16 +68,19 @@ func TestOldMessagesAreReadInFewRequests(t *testing.T) {
 		const wholeLog = count * (gap + 1024)
 		for _, c := range []struct {
 			name                             string
+			latency                          time.Duration
 			read                             func() int
 			messages, requestsMax, missesMax int
 			bytesMax                         int64
 		}{
-			{"pulls of all queues read the log in blocks", func() int { return pull(4) }, count, count / 3, count / 8, wholeLog},
-			{"so do pops", pop, count, count / 3, count / 8, wholeLog},
-			{"so does a search", find, count, count / 3, count / 8, wholeLog},
-			{"pulls of one queue ask for its messages together, and for nothing else", func() int { return pull(1) }, count / 4, count/4 + 4, count / 32, wholeLog / 10},
+			{"pulls of all queues read the log in blocks", cloud, func() int { return pull(4) }, count, count / 3, count / 8, wholeLog},
+			{"so do pops", cloud, pop, count, count / 3, count / 8, wholeLog},
+			{"so does a search", cloud, find, count, count / 3, count / 8, wholeLog},
+			{"pulls of one queue ask for its messages together, and for nothing else", cloud, func() int { return pull(1) }, count / 4, count/4 + 4, count / 32, wholeLog / 10},
+			{"on a local SSD, pulls of all queues read little but their messages", cloud / 10, func() int { return pull(4) }, count, count + 8, count / 8, wholeLog * 2 / 3},
 		} {
 			var messages int
+			g.members[0].fs.SetReadLatency(c.latency)
 			got := g.fromDisk(func() { messages = c.read() })
 			t.Logf("%s: %d messages, %+v", c.name, messages, got)
 			if messages != c.messages || got.Requests > c.requestsMax || got.Misses > c.missesMax || got.Read > c.bytesMax {

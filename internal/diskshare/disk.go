@@ -7,7 +7,7 @@ import (
 )
 
 // OperationBytes is about how much a basic cloud disk, with 3,000 operations and 125 MiB a second, transfers in the
-// time of one operation. Local SSDs have a similar ratio.
+// time of one operation.
 const OperationBytes = 40 << 10
 
 // Cost returns the disk time of one request, expressed in bytes.
@@ -33,6 +33,7 @@ const (
 // Disk is the account of one disk. The zero value is ready for use.
 type Disk struct {
 	mu      sync.Mutex
+	latency latency
 	current usage
 	readers int       // how many wait for the disk now
 	changed time.Time // when that number last changed
@@ -147,7 +148,7 @@ func (d *Disk) endInterval(now time.Time, age time.Duration) {
 		d.needed = now
 	}
 
-	readsAreSlow := float64(u.read) < fastRate*u.waited.Seconds()
+	readsAreSlow := !d.latency.isLow() && float64(u.read) < fastRate*u.waited.Seconds()
 	rate := float64(u.read) / age.Seconds()
 	switch {
 	case readsAreSlow && isSlow(upperQuartile, d.usual):

@@ -57,6 +57,9 @@ func (l load) run(t *testing.T) (median time.Duration, rate float64) {
 						time.Sleep(disk.BacklogDelay())
 					}
 					began := time.Now()
+					if disk.WantsSample() {
+						disk.Sampled(l.device.latency)
+					}
 					disk.BeginRead()
 					l.device.transfer(block)
 					disk.EndRead(began, block)
@@ -88,7 +91,9 @@ func cloud() *device {
 	return &device{rate: 125 << 20, latency: 500 * time.Microsecond, burst: 100 * time.Millisecond}
 }
 
-func local() *device { return &device{rate: 500 << 20, latency: 100 * time.Microsecond} }
+func local() *device { return &device{rate: 200 << 20, latency: 100 * time.Microsecond} }
+
+func wide() *device { return &device{rate: 500 << 20, latency: 500 * time.Microsecond} }
 
 func TestCommitsComeFirstAndBacklogsKeepAShare(t *testing.T) {
 	const anyTime = time.Hour
@@ -102,8 +107,8 @@ func TestCommitsComeFirstAndBacklogsKeepAShare(t *testing.T) {
 	}{
 		{"a replay on a cloud's disk leaves commits their usual time", cloud, 4 << 10, 0, time.Millisecond, 0.7},
 		{"a disk without commits has no limit", cloud, 0, 0, anyTime, 1},
-		{"a fast disk has no limit", local, 4 << 10, 0, anyTime, 1},
-		{"a fast disk has no limit even if its fsyncs are slow", local, 4 << 10, 20 * time.Millisecond, anyTime, 1},
+		{"a disk with a high bandwidth has no limit", wide, 4 << 10, 0, anyTime, 1},
+		{"a local disk has no limit even if its fsyncs are slow", local, 4 << 10, 20 * time.Millisecond, anyTime, 1},
 		{"fsyncs that are slow for another reason do not starve a replay", cloud, 4 << 10, 20 * time.Millisecond, anyTime, 0.5},
 		{"a replay is not held below twice the rate of the writes", cloud, 512 << 10, 0, anyTime, 0.9},
 	} {

@@ -11,11 +11,12 @@
 //
 // A Disk collects the fsyncs and the reads of an interval. If the reads have made the fsyncs slow, it sets a limit
 // below their rate. Otherwise it raises the limit, and removes it once nobody reaches it. Reads are paid for
-// afterwards, so a read from the page cache costs nothing.
+// afterwards, so a read from the page cache costs nothing. Now and then a reader times a small request, which
+// tells a local SSD from a network disk (latency.go).
 //
 // # Invariants
 //
-//  1. There is no limit on a disk that has no commits, or that answers reads quickly.
+//  1. There is no limit on a disk that has no commits, or that has a low latency or a high bandwidth.
 //  2. The limit is at least a third of the rate at which the reads delayed commits, and at least twice the rate at
 //     which the logs grow, so that a consumer can catch up.
 //

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/raftmq/raftmq/internal/diskshare"
 )
@@ -16,9 +17,10 @@ type CacheStats struct {
 	Cached   int64 // the bytes that are in the cache now
 }
 
-// memCache models a page cache of unlimited size, in which requests take no time. Writes pass it by.
+// memCache models a page cache of unlimited size, which writes pass by.
 type memCache struct {
 	enabled atomic.Bool
+	latency atomic.Int64 // a time.Duration
 	mu      sync.Mutex
 	pages   map[cachedPage]bool
 	stats   CacheStats
@@ -37,6 +39,9 @@ func (m *Mem) DropCache() {
 	m.cache.pages, m.cache.stats = map[cachedPage]bool{}, CacheStats{}
 	m.cache.enabled.Store(true)
 }
+
+// SetReadLatency makes every read that misses the page cache take d. A prefetch takes no time.
+func (m *Mem) SetReadLatency(d time.Duration) { m.cache.latency.Store(int64(d)) }
 
 // CacheStats returns the counters of the page cache.
 func (m *Mem) CacheStats() CacheStats {
@@ -60,20 +65,23 @@ func (c *memCache) uncachedLocked(file *node, s span) (runs []span) {
 	return runs
 }
 
-// load reads the pages of s that the cache lacks from the disk, and adds them to it if keep is set.
-func (c *memCache) load(file *node, s span, keep bool) {
+// load reads the pages of s that the cache lacks from the disk, and adds them to it if keep is set. It returns how long
+// that takes.
+func (c *memCache) load(file *node, s span, keep bool) (took time.Duration) {
 	if !c.enabled.Load() {
-		return
+		return 0
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, run := range c.uncachedLocked(file, s) {
+		took = time.Duration(c.latency.Load())
 		c.stats.Requests++
 		c.stats.Read += run.size
 		for at := run.off; keep && at < run.off+run.size; at += pageSize {
 			c.pages[cachedPage{file, at / pageSize}] = true
 		}
 	}
+	return took
 }
 
 func (h *memHandle) IsCached(off, size int64) bool {

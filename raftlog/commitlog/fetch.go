@@ -19,6 +19,8 @@ const (
 	blockDemandMin = 1.25
 	// fetchCostMax bounds what one reader asks of the disk at once, because an fsync may have to wait behind it.
 	fetchCostMax = 512 << 10
+	// sampleDistance is how far beyond a miss the latency of the disk is measured, so that no read-ahead has come there.
+	sampleDistance = 4 << 20
 
 	// A stream counts for streamExpiry after its last miss, and up to streamReach from the messages that it read then.
 	streamExpiry = 10 * time.Second
@@ -48,17 +50,20 @@ func (e Extent) block() Extent {
 // one stream, such as a queue, and the caller is going to read those from next on.
 //
 // If the streams that are being read in this part of the log want so much of it that a request for each message would
-// cost more, Fetch reads whole blocks. If nobody else waits for the disk, it asks for the following messages too.
-// It reports no errors, which are left to the read that follows.
+// cost more, Fetch reads whole blocks; on a local SSD it never does. If nobody else waits for the disk, it asks for the
+// following messages too. It reports no errors, which are left to the read that follows.
 func (l *Log) Fetch(stream uint64, run []Extent, next int) {
-	inBlocks := l.streams.note(stream, run) >= blockDemandMin
 	l.noteMiss(run[next].Position)
+	shape := l.requestShape()
+	if l.streams.note(stream, run) >= blockDemandMin && shape == overGaps {
+		shape = inBlocks
+	}
 
 	began, budget := time.Now(), int64(0)
 	if alone := l.disk.BeginRead(); alone {
 		budget = fetchCostMax
 	}
-	requests, _ := plan(run[next:], inBlocks, budget)
+	requests, _ := plan(run[next:], shape, budget)
 	l.disk.EndRead(began, l.request(requests))
 }
 
@@ -67,7 +72,7 @@ func (l *Log) Fetch(stream uint64, run []Extent, next int) {
 func (l *Log) Prefetch(wanted []Extent) {
 	for len(wanted) > 0 {
 		var requests []Extent
-		requests, wanted = plan(wanted, false, fetchCostMax)
+		requests, wanted = plan(wanted, l.requestShape(), fetchCostMax)
 		missing := requests[:0]
 		for _, e := range requests {
 			if !l.isCached(e) {
@@ -75,6 +80,7 @@ func (l *Log) Prefetch(wanted []Extent) {
 			}
 		}
 		if len(missing) > 0 {
+			l.sampleLatency(missing[len(missing)-1].Position)
 			began := time.Now()
 			l.disk.BeginRead()
 			l.disk.EndRead(began, l.request(missing))
@@ -82,12 +88,32 @@ func (l *Log) Prefetch(wanted []Extent) {
 	}
 }
 
+// requestShape says what a request reads besides the extents that are wanted.
+type requestShape int
+
+const (
+	exact    requestShape = iota // only the rest of their pages
+	overGaps                     // a gap between two, if that costs less than another request
+	inBlocks                     // the whole blocks around them
+)
+
+func (l *Log) requestShape() requestShape {
+	if l.disk.HasCostlyOperations() {
+		return overGaps
+	}
+	return exact
+}
+
 // plan returns the requests for the first of wanted and for as many more as the budget allows, and the extents that are
-// left. A gap is read along if that costs less than another request.
-func plan(wanted []Extent, inBlocks bool, budget int64) (requests, rest []Extent) {
+// left.
+func plan(wanted []Extent, shape requestShape, budget int64) (requests, rest []Extent) {
+	gapMax := offset.Physical(diskshare.OperationBytes)
+	if shape == exact {
+		gapMax = pageBytes
+	}
 	var spent int64 // on all requests but the last
 	for i, e := range wanted {
-		if inBlocks {
+		if shape == inBlocks {
 			e = e.block()
 		}
 		if i == 0 {
@@ -96,7 +122,7 @@ func plan(wanted []Extent, inBlocks bool, budget int64) (requests, rest []Extent
 		}
 
 		last := &requests[len(requests)-1]
-		if e.Position < last.Position || e.Position-last.end() > diskshare.OperationBytes {
+		if e.Position < last.Position || e.Position-last.end() > gapMax {
 			if spent += diskshare.Cost(last.Size); spent+diskshare.Cost(e.Size) > budget {
 				return requests, wanted[i:]
 			}
@@ -124,6 +150,25 @@ func (l *Log) request(all []Extent) (cost int64) {
 		_, _ = file.ReadAt(make([]byte, 1), off+size-1)
 	})
 	return cost
+}
+
+// readAhead reads the first len(b) bytes of f, and returns how many it has read. probe is what ReadCached has said of
+// them. If they have to come from the disk, it asks for all of f.
+func (l *Log) readAhead(f found, b []byte, probe error) int {
+	if probe == nil {
+		return len(b)
+	}
+	if probe == ErrNotCached {
+		l.noteMiss(f.at.position)
+		l.disk.BeginRead()
+		defer l.disk.EndRead(time.Now(), diskshare.Cost(f.size))
+	}
+	off := f.seg.fileOffset(f.at.position)
+	if f.size > int64(len(b)) {
+		f.seg.file.Prefetch(off, f.size)
+	}
+	n, _ := f.seg.file.ReadAt(b, off)
+	return n
 }
 
 func (l *Log) isCached(e Extent) bool {
@@ -170,8 +215,27 @@ type coldPart struct {
 
 func (c *coldPart) isCurrent() bool { return time.Since(time.Unix(0, c.missed.Load())) < coldExpiry }
 
+// sampleLatency times a read of the byte at pos, if the disk's account wants that and the page cache lacks it.
+func (l *Log) sampleLatency(pos offset.Physical) {
+	if !l.disk.WantsSample() {
+		return
+	}
+	l.eachPart(Extent{pos, 1}, func(file vfs.File, off, _ int64) {
+		began := time.Now() // before the check, or the read of another could pass for a fast one
+		if file.IsCached(off, 1) {
+			return
+		}
+		call := l.calls.begin()
+		defer l.calls.end(call)
+		if n, _ := file.ReadOnce(make([]byte, 1), off); n == 1 {
+			l.disk.Sampled(time.Since(began))
+		}
+	})
+}
+
 // noteMiss records that the page cache lacked pos. If two calls race, either result will do.
 func (l *Log) noteMiss(pos offset.Physical) {
+	l.sampleLatency(pos + sampleDistance)
 	if end := int64(min(pos+coldReach, l.tailStart())); end >= l.cold.end.Load() || !l.cold.isCurrent() {
 		l.cold.end.Store(end)
 		l.cold.missed.Store(time.Now().UnixNano())

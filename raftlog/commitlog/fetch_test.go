@@ -24,9 +24,9 @@ func TestPlan(t *testing.T) {
 			wanted = append(wanted, Extent{at, rapid.Int64Range(1, 300_000).Draw(t, "size")})
 			at = wanted[len(wanted)-1].end()
 		}
-		inBlocks, budget := rapid.Bool().Draw(t, "inBlocks"), rapid.Int64Range(0, 2<<20).Draw(t, "budget")
+		shape, budget := rapid.SampledFrom([]requestShape{exact, overGaps, inBlocks}).Draw(t, "shape"), rapid.Int64Range(0, 2<<20).Draw(t, "budget")
 
-		requests, rest := plan(wanted, inBlocks, budget)
+		requests, rest := plan(wanted, shape, budget)
 		taken := wanted[:len(wanted)-len(rest)]
 		var cost, singleCost int64
 		for _, r := range requests {
@@ -38,7 +38,7 @@ func TestPlan(t *testing.T) {
 				t.Fatalf("%v is in none of %v", e, requests)
 			}
 		}
-		isTooDear := !inBlocks && cost > singleCost
+		isTooDear := shape != inBlocks && cost > singleCost
 		if len(taken) == 0 || isTooDear || cost > max(budget, wanted[0].block().Size) {
 			t.Fatalf("%d extents in the requests %v, which cost %d", len(taken), requests, cost)
 		}
@@ -49,11 +49,11 @@ func TestPrefetchReadsOnlyWhatIsMissing(t *testing.T) {
 	m := vfs.NewMem()
 	l, _ := spread(t, m, 2500)
 	boundary := l.segments[1].first.position
-	wanted := []Extent{{0, 1000}, {20_000, 1000}, {500_000, 1000}, {boundary - 9000, 1000}, {boundary + 9000, 1000}, {l.NextPosition() + 100_000, 1000}}
+	wanted := []Extent{{0, 1000}, {4000, 1000}, {500_000, 1000}, {boundary - 1000, 2000}, {l.NextPosition() + 100_000, 1000}}
 	m.DropCache()
 	for range 2 {
 		l.Prefetch(wanted)
-		if got := m.CacheStats(); got.Requests != 4 || got.Read > 64<<10 { // the third request lies in two files
+		if got := m.CacheStats(); got.Requests > 6 || got.Read > 32<<10 { // one extent lies in two files, and one request times the disk
 			t.Errorf("the disk has done %+v", got)
 		}
 	}

@@ -5,9 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/raftmq/raftmq/internal/diskshare"
 	"github.com/raftmq/raftmq/internal/offset"
-	"github.com/raftmq/raftmq/internal/vfs"
 )
 
 const (
@@ -59,30 +57,15 @@ func (l *Log) stretchAround(pos offset.Physical, read bool) *stretch {
 	defer f.seg.release()
 	s, own := l.stretches.take(f, read)
 	if own {
-		s.n = l.readStretch(f, s.buf[:f.size])
+		call, b := l.calls.begin(), s.buf[:f.size]
+		s.n = l.readAhead(f, b, f.seg.file.ReadCached(b, f.seg.fileOffset(f.at.position)))
+		l.calls.end(call)
 		close(s.done)
 	}
 	if s != nil {
 		<-s.done
 	}
 	return s
-}
-
-// readStretch reads the bytes of f into b, and returns how many it has read.
-func (l *Log) readStretch(f found, b []byte) int {
-	call := l.calls.begin()
-	defer l.calls.end(call)
-	off := f.seg.fileOffset(f.at.position)
-	switch f.seg.file.ReadCached(b, off) {
-	case nil:
-		return len(b)
-	case vfs.ErrNotCached:
-		l.noteMiss(f.at.position)
-		l.disk.BeginRead()
-		defer l.disk.EndRead(time.Now(), diskshare.Cost(f.size))
-	}
-	n, _ := f.seg.file.ReadAt(b, off)
-	return n
 }
 
 // findStretch looks up the range of the stretch that holds the byte at pos, as far as the log reaches.
