@@ -1,4 +1,4 @@
-// Package diskshare divides the time of one disk among the members of a node (design D54). Commits and consumers
+// Package diskshare divides the time of one disk among the members of a node (design D55). Commits and consumers
 // without a lag never wait for it. Readers of a backlog are slowed down while they delay commits, and housekeeping
 // while anybody else needs the disk.
 //
