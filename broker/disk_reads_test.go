@@ -76,8 +76,8 @@ func TestOldMessagesAreReadInFewRequests(t *testing.T) {
 			{"pulls of all queues read the log in blocks", cloud, func() int { return pull(4) }, count, count / 3, count / 8, wholeLog},
 			{"so do pops", cloud, pop, count, count / 3, count / 8, wholeLog},
 			{"so does a search", cloud, find, count, count / 3, count / 8, wholeLog},
-			{"pulls of one queue ask for its messages together, and for nothing else", cloud, func() int { return pull(1) }, count / 4, count/4 + 4, count / 32, wholeLog / 10},
-			{"on a local SSD, pulls of all queues read little but their messages", cloud / 10, func() int { return pull(4) }, count, count + 8, count / 8, wholeLog * 2 / 3},
+			{"pulls of one queue ask for just its messages, together", cloud, func() int { return pull(1) }, count / 4, count/4 + 4, count / 32, wholeLog / 10},
+			{"a local SSD is not read in blocks", cloud / 10, func() int { return pull(4) }, count, count + 8, count / 8, wholeLog / 4},
 		} {
 			var messages int
 			g.members[0].fs.SetReadLatency(c.latency)
