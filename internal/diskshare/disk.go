@@ -39,7 +39,8 @@ type Disk struct {
 	changed time.Time // when that number last changed
 
 	usual   time.Duration // the median fsync without reads
-	fastest time.Duration // the lowest median of the last minutes
+	recent  time.Duration // the moving average of the medians, with or without reads
+	fastest time.Duration // the lowest such average of the last minutes
 	limit   float64       // cost a second; 0 if there is none
 	peak    float64       // the highest rate that has delayed commits under this limit
 	paid    time.Time     // when the reads so far are paid for
@@ -141,10 +142,11 @@ func (d *Disk) endInterval(now time.Time, age time.Duration) {
 	slices.Sort(u.syncs)
 	median, upperQuartile := u.syncs[len(u.syncs)/2], u.syncs[len(u.syncs)*3/4]
 	if d.usual == 0 {
-		d.usual, d.fastest = median, median
+		d.usual, d.recent, d.fastest = median, median, median
 	}
-	d.fastest = min(median, d.fastest+(median-d.fastest)/1024)
-	if isSlow(median, d.fastest) {
+	d.recent += (median - d.recent) / 8
+	d.fastest = min(d.recent, d.fastest+(d.recent-d.fastest)/1024)
+	if isSlow(d.recent, d.fastest) {
 		d.needed = now
 	}
 

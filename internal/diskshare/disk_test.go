@@ -127,7 +127,7 @@ func TestDiskIsNeededWhileOthersReadOrCommitsAreSlow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var disk Disk
 		commit := func(took time.Duration) {
-			for end := time.Now().Add(2 * memory); time.Now().Before(end); {
+			for end := time.Now().Add(3 * memory); time.Now().Before(end); {
 				time.Sleep(took)
 				disk.Synced(took, 1)
 			}
@@ -137,6 +137,12 @@ func TestDiskIsNeededWhileOthersReadOrCommitsAreSlow(t *testing.T) {
 			want bool
 		}{
 			{func() { commit(time.Millisecond) }, false},
+			{func() {
+				time.Sleep(interval)
+				disk.Synced(5*time.Millisecond, 1)
+				time.Sleep(interval)
+				disk.Synced(time.Millisecond, 1)
+			}, false},
 			{func() { commit(5 * time.Millisecond) }, true},
 			{func() { commit(time.Millisecond) }, false},
 			{func() { disk.BeginRead(); disk.EndRead(time.Now(), 1) }, true},
