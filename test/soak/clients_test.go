@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 
@@ -40,6 +41,10 @@ var clients = map[string]client{
 	"go": {
 		build:   []string{"go", "build", "-C", "../compat", "-o", "target/driver", "./cmd/driver"},
 		command: func(s *site) []string { return []string{"../compat/target/driver", s.addresses(":9876", ";")} },
+	},
+	"go-proxy": {
+		build:   []string{"go", "build", "-C", "../compat", "-o", "target/driver", "./cmd/driver"},
+		command: func(*site) []string { return []string{"../compat/target/driver", remotingProxy} },
 	},
 	"java-grpc": {
 		grpc:    true,
@@ -73,7 +78,7 @@ func (r *run) createStream(s stream) {
 	if s.kind == ordered {
 		topic = append(topic, "--ordered")
 	}
-	if s.kind == ordered && s.client == "go" { // it ignores a fixed queue layout; see docs/scaling.md
+	if s.kind == ordered && strings.HasPrefix(s.client, "go") { // it ignores a fixed queue layout; see docs/scaling.md
 		topic = append(topic, "--groups", "1")
 	}
 	if s.kind == ordered && clients[s.client].grpc {

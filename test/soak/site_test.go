@@ -26,6 +26,7 @@ const (
 
 	user, password = "shop", "5f0c1e7a9b3d4c68"
 	proxyAddress   = "127.0.0.1:8081"
+	remotingProxy  = "127.0.0.1:8080"
 )
 
 // changes are all that differs from the cluster file of config init. The Go client has no TLS.
@@ -34,7 +35,7 @@ var changes = strings.NewReplacer(
 	"tls {", "tls {\n  plain_clients = true",
 )
 
-// site is the cluster, and a proxy on the clients' machine.
+// site is the cluster, and two proxies on the clients' machine.
 type site struct {
 	t        *testing.T
 	network  *cluster.Site
@@ -52,6 +53,7 @@ type service struct {
 	machine    *cluster.Machine // nil for the clients' machine
 	admin      string           // the URL of its admin port
 	flags      []string
+	program    string // "" for the installed release
 }
 
 func startSite(t *testing.T) *site {
@@ -70,14 +72,23 @@ func startSite(t *testing.T) *site {
 		s.install(m, "namesrv", ":8083", "--admin", ":8083")
 		s.install(m, "broker", ":8082", "--node", m.Name, "--data", m.Disk.Path)
 	}
+	toCluster := []string{"--namesrv", s.addresses(":9876", ";"), "--tls-ca", "tls/ca.pem"}
 	proxy := &service{
 		name:  "proxy",
 		role:  "proxy",
 		admin: "http://127.0.0.1:8083",
-		flags: []string{"--listen", proxyAddress, "--admin", "127.0.0.1:8083", "--namesrv", s.addresses(":9876", ";"), "--tls-ca", "tls/ca.pem"},
+		flags: append([]string{"--listen", proxyAddress, "--admin", "127.0.0.1:8083"}, toCluster...),
 	}
-	s.services = append(s.services, proxy)
+	forRemoting := &service{
+		name:    "remoting-proxy",
+		role:    "proxy",
+		admin:   "http://127.0.0.1:8084",
+		flags:   append([]string{"--listen=", "--remoting-listen", remotingProxy, "--admin", "127.0.0.1:8084"}, toCluster...),
+		program: harness.Program(t), // it meets the brokers of the last release too
+	}
+	s.services = append(s.services, proxy, forRemoting)
 	s.start(proxy)
+	s.start(forRemoting)
 
 	s.awaitHealthy()
 	s.insist("user", "create", user, "--password-file", "user.password")
@@ -127,6 +138,7 @@ func (s *site) brokerOn(m *cluster.Machine) *service {
 func (s *site) start(v *service) {
 	log := openLog(s.t, v.name)
 	cmd := s.command(context.Background(), append([]string{v.role}, v.flags...))
+	cmd.Path = cmp.Or(v.program, cmd.Path)
 	cmd.Stdout, cmd.Stderr = log, log
 	if v.machine == nil {
 		v.Process = harness.Start(s.t, cmd)

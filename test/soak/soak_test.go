@@ -25,7 +25,7 @@ import (
 var (
 	length      = flag.Duration("length", 0, "how long to take steps; every step is taken at least once")
 	stepNames   = flag.String("steps", "", "take only these steps, separated by commas, and do not judge growth")
-	clientNames = flag.String("clients", "java,go,java-grpc,java-grpc-proxy", "the clients, separated by commas")
+	clientNames = flag.String("clients", "java,go,go-proxy,java-grpc,java-grpc-proxy", "the clients, separated by commas")
 	seed        = flag.Uint64("seed", 1, "chooses the order of the steps, their machines and their lengths")
 	from        = flag.String("from", "", "absolute path of the program that runs until the upgrade; default: the program under test")
 	out         = flag.String("out", "", "absolute path of the directory for the report, the picture and the logs; default: a new temporary one")
