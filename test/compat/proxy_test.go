@@ -85,7 +85,7 @@ func (c *secureCluster) addUsers() users {
 		c.machines[0].write("user.password", l.password)
 		c.insist("user", "create", l.user, fmt.Sprint("--super=", l == u.operator), "--password-file", "user.password")
 	}
-	for _, rule := range append([]string{"publisher get" + testTopics}, leastRights...) {
+	for _, rule := range slices.Concat(leastRights, []string{"publisher pub,get" + testTopics}) {
 		c.insist(strings.Fields("acl allow " + rule)...)
 	}
 	return u
