@@ -27,7 +27,7 @@ const (
 
 	// The limit is multiplied by these after an interval with slow fsyncs, and after one without.
 	limitDecrease = 0.75
-	limitIncrease = 1.03
+	limitIncrease = 1.04
 )
 
 // Disk is the account of one disk. The zero value is ready for use.
@@ -42,7 +42,6 @@ type Disk struct {
 	recent  time.Duration // the moving average of the medians, with or without reads
 	fastest time.Duration // the lowest such average of the last minutes
 	limit   float64       // cost a second; 0 if there is none
-	peak    float64       // the highest rate that has delayed commits under this limit
 	paid    time.Time     // when the reads so far are paid for
 	needed  time.Time     // when somebody last read, or commits were last slow
 }
@@ -135,7 +134,7 @@ func (d *Disk) endInterval(now time.Time, age time.Duration) {
 	u := d.current
 	d.current = usage{began: now, syncs: u.syncs[:0]}
 	if len(u.syncs) == 0 || age < 0 || age > memory {
-		d.limit, d.peak = 0, 0
+		d.limit = 0
 		return
 	}
 
@@ -150,15 +149,14 @@ func (d *Disk) endInterval(now time.Time, age time.Duration) {
 		d.needed = now
 	}
 
-	readsAreSlow := !d.latency.isLow() && float64(u.read) < fastRate*u.waited.Seconds()
-	rate := float64(u.read) / age.Seconds()
+	readsAreSlow := u.read > 0 && !d.latency.isLow() && float64(u.read) < fastRate*u.waited.Seconds()
 	switch {
 	case readsAreSlow && isSlow(upperQuartile, d.usual):
-		d.lowerLimit(rate, float64(u.written)/age.Seconds(), median)
+		d.lowerLimit(u, age, median)
 	case isRecent(d.paid):
 		d.limit *= limitIncrease
 	default:
-		d.limit, d.peak = 0, 0
+		d.limit = 0
 	}
 	if hasNoReads := u.read == 0 && d.readers == 0 && d.limit == 0; hasNoReads || median < d.usual {
 		d.usual += (median - d.usual) / 8
@@ -166,12 +164,12 @@ func (d *Disk) endInterval(now time.Time, age time.Duration) {
 }
 
 // lowerLimit follows an interval in which reads were slow and so were fsyncs. d.mu is held.
-func (d *Disk) lowerLimit(rate, writeRate float64, median time.Duration) {
+func (d *Disk) lowerLimit(u usage, age, median time.Duration) {
 	if d.limit == 0 {
-		d.limit, d.paid = rate, d.current.began
+		d.limit, d.paid = float64(u.read)/age.Seconds(), d.current.began
 	}
-	d.peak = max(d.peak, min(rate, d.limit))
-	floor := max(d.peak/3, 2*writeRate)
+	capacity := float64(u.read) / u.waited.Seconds()
+	floor := max(capacity/3, 2*float64(u.written)/age.Seconds())
 	if d.limit <= floor { // the reads are not the cause, so this is what fsyncs take now
 		d.usual += (median - d.usual) / 32
 	}

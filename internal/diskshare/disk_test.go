@@ -155,3 +155,25 @@ func TestDiskIsNeededWhileOthersReadOrCommitsAreSlow(t *testing.T) {
 		}
 	})
 }
+
+// Slow fsyncs have other causes too, such as busy processors.
+func TestReaderThatLeavesTheDiskMostlyIdleIsNeverDelayed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var disk Disk
+		for i := range 1000 {
+			took := time.Millisecond
+			if i > 100 {
+				took *= 10
+				began := time.Now()
+				disk.BeginRead()
+				time.Sleep(2 * time.Millisecond)
+				disk.EndRead(began, 256<<10)
+			}
+			time.Sleep(took)
+			disk.Synced(took, 4<<10)
+			if delay := disk.BacklogDelay(); delay > 0 {
+				t.Fatalf("read %d is delayed by %v", i, delay)
+			}
+		}
+	})
+}

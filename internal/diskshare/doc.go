@@ -17,8 +17,8 @@
 // # Invariants
 //
 //  1. There is no limit on a disk that has no commits, or that has a low latency or a high bandwidth.
-//  2. The limit is at least a third of the rate at which the reads delayed commits, and at least twice the rate at
-//     which the logs grow, so that a consumer can catch up.
+//  2. The limit lets readers keep the disk busy for a third of the time, and read twice as fast as the logs grow, so
+//     that a consumer can catch up.
 //
 // # Concurrency
 //
