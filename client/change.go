@@ -78,7 +78,7 @@ func (a *Admin) ChangeTopic(ctx context.Context, addrs []string, c TopicChange) 
 			if t.unmetRetention != "" {
 				header = withField{header, protocol.UnmetRetentionField, t.unmetRetention}
 			}
-			if t.Was != nil && t.Is.ReadQueueNums < t.Was.ReadQueueNums {
+			if t.Was != nil && (t.Is.ReadQueueNums < t.Was.ReadQueueNums || queuesOf(&t.Is) < queuesOf(t.Was)) {
 				header = withField{header, protocol.HideUnreadField, strconv.FormatBool(c.HideUnread)}
 			}
 			if _, err := a.client.Invoke(ctx, t.Addr, protocol.CodeUpdateAndCreateTopic, header, body); err != nil {
@@ -94,6 +94,9 @@ func (a *Admin) ChangeTopic(ctx context.Context, addrs []string, c TopicChange) 
 	a.client.ForgetRoute(c.Name)
 	return done, JoinFailures(len(all), failures)
 }
+
+// queuesOf returns how many queues of a topic can hold messages.
+func queuesOf(c *protocol.TopicConfig) int32 { return max(c.ReadQueueNums, c.WriteQueueNums) }
 
 // withField adds an extField to a header.
 type withField struct {
@@ -262,6 +265,12 @@ func (a *Admin) hides(ctx context.Context, t *TopicChanged, allowed bool) error 
 		return c.ReadQueueNums
 	}
 	from, to := readable(&t.Is), readable(t.Was)
+	if t.Was != nil && queuesOf(&t.Is) < queuesOf(t.Was) && t.Was.WriteQueueNums > t.Was.ReadQueueNums {
+		if from >= to {
+			from = queuesOf(&t.Is)
+		}
+		to = queuesOf(t.Was)
+	}
 	written := t.Is.WriteQueueNums > t.Is.ReadQueueNums && (t.Was == nil || t.Was.WriteQueueNums <= t.Was.ReadQueueNums)
 	switch {
 	case written && !allowed:

@@ -1,6 +1,8 @@
 package unread
 
 import (
+	"errors"
+	"fmt"
 	"maps"
 	"testing"
 	"time"
@@ -62,6 +64,45 @@ func TestReadQueuesStayWhileTheyHaveUnreadMessages(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestNoDropInTheNumberOfQueuesTakesUnreadMessagesAway(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		c.Must(c.send()) // to queue 3
+		set := func(read, write int32, more fields) {
+			header := fields{"readQueueNums": fmt.Sprint(read), "writeQueueNums": fmt.Sprint(write)}
+			maps.Copy(header, more)
+			c.Must(c.askForTwoQueues(header))
+		}
+		for _, tt := range []struct{ oldRead, oldWrite, read, write, wantRead int32 }{
+			{2, 4, 2, 2, 4},
+			{2, 4, 1, 1, 4},
+			{2, 4, 3, 3, 4},
+			{2, 6, 2, 3, 6},
+			{2, 6, 2, 4, 2}, // the finding still names the message
+			{2, 4, 1, 4, 1},
+			{4, 6, 2, 2, 4},
+			{4, 6, 4, 4, 4},
+		} {
+			set(tt.oldRead, tt.oldWrite, fields{protocol.HideUnreadField: "true"})
+			set(tt.read, tt.write, nil)
+			c.wantQueues(tt.wantRead, tt.write)
+		}
+
+		set(2, 4, fields{protocol.HideUnreadField: "true"})
+		set(2, 2, fields{client.FieldAction: "1"}) // a command of 0.12, which has checked nothing
+		c.wantQueues(4, 2)
+
+		set(2, 4, fields{protocol.HideUnreadField: "true"})
+		change := client.TopicChange{Name: topic, WriteQueues: new(int32(2))}
+		if _, err := c.Client.Admin().ChangeTopic(c.Ctx, []string{c.g.Leader().Address}, change); !errors.Is(err, client.ErrUnread) {
+			c.T.Errorf("a command ends with %v", err)
+		}
+		change.HideUnread = true
+		_, err := c.Client.Admin().ChangeTopic(c.Ctx, []string{c.g.Leader().Address}, change)
+		c.Must(err)
+		c.wantQueues(2, 2)
+	})
 }
 
 func TestASendDuringTheRemovalOfItsQueueIsRefusedOrStaysReadable(t *testing.T) {

@@ -41,33 +41,32 @@ func (g *unreadGuard) isFromOwnTool() bool {
 	return action != ""
 }
 
-func (g *unreadGuard) mayHide() bool {
+// mayHide reports whether the request may hide unread messages when it changes the queues of old to those of wanted.
+func (g *unreadGuard) mayHide(wanted, old *state.Topic) bool {
 	if hide, ok := g.request.Ext.Get(protocol.HideUnreadField); ok {
 		return hide == "true"
 	}
-	// Commands before release 0.12 send such a request only after a check of their own, or with --hide-unread.
-	return g.request.Code == protocol.CodeUpdateAndCreateTopic && g.isFromOwnTool()
+	// Commands before release 0.12 ask for fewer read queues only after a check of their own, or with --hide-unread.
+	return g.request.Code == protocol.CodeUpdateAndCreateTopic && g.isFromOwnTool() && wanted.ReadQueues < old.ReadQueues
 }
 
-// keepReadQueues alters change so that it removes no read queue of a topic while one of them has unread messages.
+// keepReadQueues alters change so that it removes no queue of a topic, and no read queue, while one of them has unread
+// messages. They stay as read queues, also those that were only write queues.
 //
 // A queue accepts sends until it is removed. So the removed queues are examined again afterwards, and return if a
 // message has arrived in between.
 func (g *unreadGuard) keepReadQueues(change *catalog.Change) {
-	if g.mayHide() {
-		return
-	}
 	var eventFields [][]string
 	keep := func(wanted, old *state.Topic) bool {
-		messages := g.unread(old, wanted.ReadQueues, old.ReadQueues)
+		kept, messages := g.readQueuesToKeep(wanted, old)
 		if messages > 0 {
 			eventFields = append(eventFields, []string{
 				"topic", old.Name,
-				"queues", strconv.Itoa(int(old.ReadQueues)),
+				"queues", strconv.Itoa(int(kept)),
 				"requested", strconv.Itoa(int(wanted.ReadQueues)),
 				"messages", strconv.FormatInt(messages, 10),
 			})
-			wanted.ReadQueues = old.ReadQueues
+			wanted.ReadQueues = kept
 		}
 		return messages > 0
 	}
@@ -75,7 +74,12 @@ func (g *unreadGuard) keepReadQueues(change *catalog.Change) {
 	shrunk := map[string]*state.Topic{}
 	for i := range change.Topics {
 		wanted := &change.Topics[i]
-		if old := g.state.Topic(wanted.Name); old != nil && wanted.ReadQueues < old.ReadQueues && !keep(wanted, old) {
+		old := g.state.Topic(wanted.Name)
+		if old == nil || g.mayHide(wanted, old) {
+			continue
+		}
+		keep(wanted, old)
+		if wanted.ReadQueues < old.ReadQueues || wanted.Queues() < old.Queues() {
 			shrunk[old.Name] = old
 		}
 	}
@@ -94,6 +98,19 @@ func (g *unreadGuard) keepReadQueues(change *catalog.Change) {
 			g.events.Record(events.QueuesKept, fields...)
 		}
 	}
+}
+
+// readQueuesToKeep returns how many read queues a topic needs so that the change from old to wanted takes no unread
+// message away, and how many messages the change would hide. messages is 0 if the change is harmless.
+func (g *unreadGuard) readQueuesToKeep(wanted, old *state.Topic) (kept int32, messages int64) {
+	kept = old.ReadQueues
+	if first := max(wanted.Queues(), kept); first < old.Queues() && g.unread(old, first, old.Queues()) > 0 {
+		kept = old.Queues()
+	}
+	if wanted.ReadQueues >= kept {
+		return wanted.ReadQueues, 0
+	}
+	return kept, g.unread(old, wanted.ReadQueues, kept)
 }
 
 // reportDeletion lets a deletion by another tool than raftmq's record an event if it gives up unread messages.
