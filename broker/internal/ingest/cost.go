@@ -50,8 +50,14 @@ func (w *Writer) PutSentBack(payer rpc.Payer, r Record, done raftlog.Completion)
 // front.
 func (w *Writer) PutReturned(r Record, done raftlog.Completion) error {
 	err := w.Put([]Record{r}, done)
-	if errors.Is(err, raftlog.ErrDiskFull) && w.Headroom.fits(r.Msg.PhysicalOffset, r.Size()+w.Headroom.keptForPending()) {
+	if !errors.Is(err, raftlog.ErrDiskFull) {
+		return err
+	}
+	switch refusal := w.Headroom.admitCopies(r.Msg.PhysicalOffset, r.Size()+w.Headroom.keptForPending()); {
+	case refusal == nil:
 		return w.PutCopies([]Record{r}, done)
+	case rpc.IsProvisional(refusal):
+		return rpc.Provisional(err)
 	}
 	return err
 }

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"sync"
+	"time"
 
+	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/raftlog"
@@ -26,16 +28,27 @@ import (
 // no more room than was freed (see frontEnd in package retention). If something else fills the disk, copies stop short
 // of the last bytes, which retention and elections need for their entries.
 //
+// A refusal that the next check of the disk may lift is [rpc.Provisional], so that requests wait for that check.
+//
 // Its methods are safe for concurrent use.
 type Headroom struct {
 	space func() commitlog.Space
 	// CheckDue rings when new messages have taken DiskCheck.RecheckBytes.
 	CheckDue wait.Bell
+	// Outdated rings when a request waits for the next [Headroom.Update].
+	Outdated wait.Bell
 
 	mu      sync.Mutex
 	check   DiskCheck // the last one, which admit keeps up to date
 	refused bool      // a copy was refused since the last call of HasRefused
+	// spareAtCheck is SpareBytes as the last check has found it, and spentAt is when that first fell short of a message.
+	spareAtCheck int64
+	spentAt      time.Time
 }
+
+// sendWaitMax is how long new messages wait for a check of the disk. After that, their producers are better off with
+// another broker group.
+const sendWaitMax = 500 * time.Millisecond
 
 // MessageOverhead is the disk space that is set aside for a message or its copy beyond its stored size: for the
 // commands around it, its consume queue unit and two entries of the key index.
@@ -75,7 +88,7 @@ func (c *DiskCheck) refusal() string {
 func (h *Headroom) Update(check DiskCheck) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.check = check
+	h.check, h.spareAtCheck, h.spentAt = check, check.SpareBytes, time.Time{}
 }
 
 // admit returns an error that wraps raftlog.ErrDiskFull if new messages that take size bytes of the disk are refused.
@@ -87,7 +100,14 @@ func (h *Headroom) admit(size int, mayNeedCopy bool) error {
 	copiesAreDue := c.Low && c.Front.PendingBytes > 0
 	takesRoomOfCopies := c.FreeKnown && c.HasPending && c.SpareBytes < int64(size)
 	if copiesAreDue || takesRoomOfCopies {
-		return fmt.Errorf("%w: %s", raftlog.ErrDiskFull, c.refusal())
+		err := fmt.Errorf("%w: %s", raftlog.ErrDiskFull, c.refusal())
+		if !c.Low && int64(size) <= h.spareAtCheck {
+			h.spentAt = cmp.Or(h.spentAt, time.Now())
+			if time.Since(h.spentAt) < sendWaitMax {
+				return h.untilNextCheck(err)
+			}
+		}
+		return err
 	}
 	c.SpareBytes -= int64(size)
 	c.HasPending = c.HasPending || mayNeedCopy
@@ -99,6 +119,12 @@ func (h *Headroom) admit(size int, mayNeedCopy bool) error {
 	return nil
 }
 
+// untilNextCheck asks for a check of the disk, and makes the request that err refuses wait for it.
+func (h *Headroom) untilNextCheck(err error) error {
+	h.Outdated.Ring()
+	return rpc.Provisional(err)
+}
+
 // IntervalBytes returns the interval size that the last disk check chose, or 0 before the first check.
 func (h *Headroom) IntervalBytes() int64 {
 	h.mu.Lock()
@@ -106,7 +132,7 @@ func (h *Headroom) IntervalBytes() int64 {
 	return h.check.IntervalBytes
 }
 
-// isTight reports whether copies of size bytes must be checked with fits.
+// isTight reports whether copies of size bytes must be checked with admitCopies.
 func (h *Headroom) isTight(size int) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -122,9 +148,12 @@ func (h *Headroom) useSpare(size int) {
 	h.check.SpareBytes -= int64(size)
 }
 
-// fits reports whether copies of size bytes in total may be stored on a tight disk. newest is the highest position
-// among their originals.
-func (h *Headroom) fits(newest offset.Physical, size int) bool {
+// errNoRoom is returned for a copy that has to wait until retention has freed space.
+var errNoRoom = fmt.Errorf("%w: no room for a copy of the waiting message until older log is removed", raftlog.ErrDiskFull)
+
+// admitCopies returns errNoRoom unless copies of size bytes in total may be stored on a tight disk. newest is the
+// highest position among their originals.
+func (h *Headroom) admitCopies(newest offset.Physical, size int) error {
 	space := h.space()
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -136,18 +165,24 @@ func (h *Headroom) fits(newest offset.Physical, size int) bool {
 	switch {
 	case newest < h.check.Front.End:
 		room = leaving(space.ReserveBytes / 4)
-	case space.Oldest == h.check.Front.Begin: // otherwise the front has moved, and its pending messages are not counted yet
+	case space.Oldest == h.check.Front.Begin:
 		room = leaving(space.ReserveBytes/4*3) - h.check.Front.PendingBytes - h.check.PromisedBytes
+	default: // the front has moved, and its pending messages are not counted yet
+		h.refused = true
+		return h.untilNextCheck(errNoRoom)
 	}
-	h.refused = h.refused || int64(size) > room
-	return int64(size) <= room
+	if int64(size) > room {
+		h.refused = true
+		return errNoRoom
+	}
+	return nil
 }
 
 // Allows reports whether [Writer.PutCopies] would find room for copies of size bytes, whose newest original is at the
 // given position. Callers use it to choose what to copy. It reserves nothing, but a refusal shows in
 // [Headroom.HasRefused].
 func (h *Headroom) Allows(newest offset.Physical, size int) bool {
-	return !h.isTight(size) || h.fits(newest, size)
+	return !h.isTight(size) || h.admitCopies(newest, size) == nil
 }
 
 // HasRefused reports whether a copy was refused since the last call.

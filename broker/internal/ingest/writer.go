@@ -121,7 +121,7 @@ func NewWriter(p rpc.Proposer, c *clock.Store, space func() commitlog.Space, int
 		proposer: p,
 		clock:    c,
 		interval: intervalLimiter{proposer: p, room: intervalRoom},
-		Headroom: &Headroom{space: space, CheckDue: wait.NewBell()},
+		Headroom: &Headroom{space: space, CheckDue: wait.NewBell(), Outdated: wait.NewBell()},
 	}
 	w.encoder = w.encode // bound once, because each use of a method value allocates
 	return w
@@ -160,9 +160,6 @@ func (w *Writer) Put(records []Record, done raftlog.Completion) error {
 	return err
 }
 
-// errNoRoom is returned for a copy that has to wait until retention has freed space.
-var errNoRoom = fmt.Errorf("%w: no room for a copy of the waiting message until older log is removed", raftlog.ErrDiskFull)
-
 // PutCopies is [Writer.Put] for copies of stored messages, such as a committed half message or a dead letter. Each
 // Msg.PhysicalOffset must still be the position of the original. Retention cannot remove an original until it is
 // copied, so the copies may use the reserve of a full disk, as far as [Headroom] allows.
@@ -193,8 +190,10 @@ func (w *Writer) proposeCopies(size, count int, done raftlog.Completion) error {
 	for i := range w.records {
 		newest = max(newest, w.records[i].Msg.PhysicalOffset)
 	}
-	if newest > 0 && !w.Headroom.fits(newest, size) { // 0 means that nothing is copied, or that the room was already granted
-		return errNoRoom
+	if newest > 0 { // 0 means that nothing is copied, or that the room was already granted
+		if err := w.Headroom.admitCopies(newest, size); err != nil {
+			return err
+		}
 	}
 	return w.proposer.ProposeReserved(w.encode(make([]byte, 0, size)), count, done)
 }

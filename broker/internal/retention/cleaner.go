@@ -64,6 +64,7 @@ type Cleaner struct {
 	needs         diskspace.Needs // likewise
 	count         frontCount
 	copied        bool      // messages were copied since the last measurement
+	copyRefused   bool      // measureAgain has taken LogView.copyRefused from the next round
 	nextJudgement time.Time // until then, copying counts as not worthwhile
 	allowance     allowance
 	carrying      carrying
@@ -138,6 +139,11 @@ func (t *Cleaner) Run(ctx context.Context) {
 		case <-t.expirer.roundsDone: // at once, before consumers and the sweep of light queues pass over what is gone
 			t.losses.report(t.expirer.expired.Swap(false))
 			continue
+		case <-t.headroom.Outdated:
+			if time.Since(lastTick) < voterSilence {
+				t.measureAgain()
+			}
+			continue
 		case <-tick.C:
 		case <-t.headroom.CheckDue:
 		}
@@ -152,6 +158,13 @@ func (t *Cleaner) Run(ctx context.Context) {
 	}
 }
 
+// measureAgain updates the headroom between two rounds. It removes and copies nothing, so that the rounds keep their pace.
+func (t *Cleaner) measureAgain() {
+	if v, _ := t.view(); v.copyRefused { // the next round logs an error
+		t.copyRefused = true
+	}
+}
+
 // decide proposes a boundary if one is due, and removes the intervals that are due until their size reaches roundBytes. It returns that size.
 func (t *Cleaner) decide(ctx context.Context) (removed int64) {
 	v, err := t.view()
@@ -159,6 +172,7 @@ func (t *Cleaner) decide(ctx context.Context) (removed int64) {
 		t.logger.Warn("old log not removed", "error", err)
 		return 0
 	}
+	v.copyRefused, t.copyRefused = v.copyRefused || t.copyRefused, false
 	limits := t.limits()
 	if limits.boundaryDue(v) {
 		if _, err := rpc.ProposeAndWait(ctx, t.proposer.ProposeReserved, state.AppendBoundary(nil), 1); err != nil {

@@ -170,6 +170,8 @@ func (g *Gate) LeaveToLeader(r *Request, forward func(r *Request) bool) error {
 // (invariant 2 of package broker).
 func (g *Gate) RetryOrFail(r *Request, err error) {
 	switch {
+	case IsProvisional(err):
+		g.Park(r, err)
 	case errors.Is(err, raftlog.ErrDiskFull):
 		r.Fail(err)
 	case errors.Is(err, raftlog.ErrBusy):
@@ -182,3 +184,14 @@ func (g *Gate) RetryOrFail(r *Request, err error) {
 		r.Fail(err)
 	}
 }
+
+// Provisional marks a refusal that had no effect and may be lifted in a moment. The request waits in the gate, and gets
+// err only if its budget ends first.
+func Provisional(err error) error { return provisionalError{err} }
+
+// IsProvisional reports whether err is or wraps a result of [Provisional].
+func IsProvisional(err error) bool { return errors.As(err, new(provisionalError)) }
+
+type provisionalError struct{ error }
+
+func (e provisionalError) Unwrap() error { return e.error }
