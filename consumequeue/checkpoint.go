@@ -66,7 +66,11 @@ func (s *Store) Flush(tails []Tail) error {
 		return s.flusher.fail(err)
 	}
 	for i := range tails {
-		if err := s.complete(&tails[i], stored[i]); err != nil {
+		err := s.complete(&tails[i], stored[i])
+		for errors.Is(err, ErrRepairing) { // OnDamage has waited
+			err = s.complete(&tails[i], stored[i])
+		}
+		if err != nil {
 			return err
 		}
 	}

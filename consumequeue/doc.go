@@ -15,7 +15,7 @@
 // A unit lives in exactly one place: in the tail in memory or in a sealed block of a file (block.go). Only whole blocks
 // of 50 units are ever written, each once but for what a full disk cut short, behind the last one; the units after the last block ride in the caller's
 // checkpoint (Tail.Units). So a queue of a few messages has no file at all, a checkpoint of ten thousand queues is one commit and, if
-// they are busy, one sync of the file system, not ten thousand fsyncs, and no whole block is ever written over. store.go holds the queues, and trim.go trims and drops them.
+// they are busy, one sync of the file system, not ten thousand fsyncs, and only a repair writes over a whole block. store.go holds the queues, and trim.go trims and drops them.
 // The Store's parts do the I/O: unitReader reads and searches (read.go), fileWriter writes, syncs and removes files (writer.go), recovery fits the files
 // to the checkpoint (open.go), directory names them (directory.go), and fileCache bounds the descriptors (files.go).
 //

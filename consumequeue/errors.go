@@ -8,6 +8,8 @@ var (
 	ErrOutOfRange = errors.New("queue offset out of range")
 	// ErrDamaged: a file does not fit the checkpoint, or a block its seal. The caller rebuilds the queues from the log.
 	ErrDamaged = errors.New("consume queue damaged")
+	// ErrRepairing: the read needs a damaged block whose repair is under way. The caller tries again later.
+	ErrRepairing = errors.New("a damaged block of the consume queue is being repaired, try again")
 	// ErrFailed: a write or fsync failed earlier, or the store is closed. The process has to end (design D11).
 	ErrFailed = errors.New("consume queue store failed")
 	// ErrOrder: an append whose position is not beyond the queue's newest unit. A bug of the caller.

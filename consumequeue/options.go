@@ -21,7 +21,10 @@ type Options struct {
 	// TailBytesMax is how many bytes of units one checkpoint may carry before Flush writes blocks to files, the longest tails
 	// first. Less than a block per queue always stays. Default 4 MiB.
 	TailBytesMax int64
-	Logger       hclog.Logger
+	// OnDamage, if set, is called by a read that has met a damaged block, and may have it repaired. After nil, the read
+	// continues with that block. Any other result is the error of the read; Flush tries again after ErrRepairing.
+	OnDamage func(BlockError) error
+	Logger   hclog.Logger
 }
 
 // EnsureDefaults fills zero values.

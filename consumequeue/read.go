@@ -121,8 +121,8 @@ func (rd *unitReader) readEncoded(dst []byte, q *queue, from, to offset.Queue) (
 // readBlocksMax is how many blocks one pread asks for.
 const readBlocksMax = 32
 
-// walk calls fn with the encoded units [from, to), which exist, a piece at a time; fn must not keep them.
-func (rd *unitReader) walk(q *queue, from, to offset.Queue, fn func(units []byte)) error {
+// walkAsIs calls fn with the encoded units [from, to), which exist, a piece at a time; fn must not keep them.
+func (rd *unitReader) walkAsIs(q *queue, from, to offset.Queue, fn func(units []byte)) error {
 	for from < to {
 		q.mu.Lock()
 		if from >= q.mu.stored {

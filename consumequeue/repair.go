@@ -21,51 +21,97 @@ func (e *BlockError) Error() string {
 
 func (e *BlockError) Unwrap() error { return ErrDamaged }
 
-// FindDamage reads the files of a queue from an offset on, and returns the first damaged block, or nil. Like Repair,
-// it must be called before any Append or Trim.
+// walk is walkAsIs, but gives Options.OnDamage one chance for each damaged block.
+func (rd *unitReader) walk(q *queue, from, to offset.Queue, fn func(units []byte)) error {
+	for repaired := offset.Queue(math.MinInt64); ; {
+		err := rd.walkAsIs(q, from, to, fn)
+		if err == nil || rd.store.opts.OnDamage == nil {
+			return err
+		}
+		block, ok := errors.AsType[*BlockError](err)
+		if !ok || block.First == repaired {
+			return err
+		}
+		if err := rd.store.opts.OnDamage(*block); err != nil {
+			return err
+		}
+		from, repaired = max(from, block.First), block.First
+	}
+}
+
+// FindDamage reads the files of a queue from an offset on, and returns the first damaged block, or nil.
 func (s *Store) FindDamage(k Key, from offset.Queue) (*BlockError, error) {
+	for {
+		next, err := s.Check(k, from)
+		if block, ok := errors.AsType[*BlockError](err); ok {
+			return block, nil
+		}
+		if err != nil || next == from {
+			return nil, err
+		}
+		from = next
+	}
+}
+
+// Check verifies the next blocks of a queue from an offset on, about 32 KiB of them, and returns the offset at which to
+// continue. That is from itself at the end of the files. A damaged block is a *BlockError; OnDamage is not called.
+func (s *Store) Check(k Key, from offset.Queue) (next offset.Queue, err error) {
 	q := s.lookup(k)
 	if q == nil {
-		return nil, nil
+		return from, nil
 	}
 	q.mu.Lock()
-	first, stored := q.mu.first, q.mu.stored
+	first, stored := max(from, q.mu.first), q.mu.stored
 	q.mu.Unlock()
-
-	err := s.reader.walk(q, max(from, first), stored, func([]byte) {})
-	if block, ok := errors.AsType[*BlockError](err); ok {
-		return block, nil
+	if first >= stored {
+		return from, nil
 	}
-	return nil, err
+
+	next = min(stored, blockFloor(first, stored)+readBlocksMax*blockUnits)
+	err = q.explain(first, s.reader.walkAsIs(q, first, next, func([]byte) {}))
+	if errors.Is(err, ErrOutOfRange) {
+		return first + 1, nil
+	}
+	return next, err
 }
 
 // Repair writes a damaged block again, together with its damaged neighbours, and syncs them. find returns the units of
 // all messages for that queue whose positions lie strictly between two others, at least. If those are more or fewer
-// than the blocks have, nothing is written and the error is ErrDamaged. It must be called before any Append or Trim.
+// than the blocks have, nothing is written and the error is ErrDamaged.
+//
+// It may run beside everything but another Repair: a block is written only with the bytes that it once had.
 func (s *Store) Repair(damage BlockError, find func(after, before offset.Physical) ([]Unit, error)) error {
 	q := s.lookup(damage.Queue)
 	if q == nil {
 		return nil
 	}
+	if err := q.explain(damage.First+blockUnits-1, s.repair(q, damage, find)); !errors.Is(err, ErrOutOfRange) {
+		return err
+	}
+	return nil // nobody can read the block any more
+}
+
+func (s *Store) repair(q *queue, damage BlockError, find func(after, before offset.Physical) ([]Unit, error)) error {
 	q.mu.Lock()
-	stored, next := q.mu.stored, q.mu.next
+	stored, next, newest := q.mu.stored, q.mu.next, q.mu.lastPosition
 	q.mu.Unlock()
 	oldest := q.oldest()
-	if damage.First < oldest || damage.First >= stored { // Open has removed the block
+	if damage.First < oldest || damage.First >= stored { // the block has been removed
 		return nil
 	}
 
 	// intactFrom returns the first offset from at on, in steps, that can be read or lies outside the queue.
 	intactFrom := func(at, step offset.Queue, outside offset.Physical) (offset.Queue, offset.Physical, error) {
 		for ; at >= oldest && at < next; at += step {
-			u, err := s.reader.unitAt(q, at)
+			var u Unit
+			err := s.reader.walkAsIs(q, at, at+1, func(units []byte) { u = decodeUnit(units) })
 			if !errors.As(err, new(*BlockError)) {
 				return at, u.Position, err
 			}
 		}
 		return at, outside, nil
 	}
-	end, before, err := intactFrom(damage.First, blockUnits, math.MaxInt64)
+	end, before, err := intactFrom(damage.First, blockUnits, newest+1)
 	if err != nil || end == damage.First {
 		return err
 	}
@@ -88,8 +134,11 @@ func (s *Store) Repair(damage BlockError, find func(after, before offset.Physica
 func (s *Store) overwrite(q *queue, first offset.Queue, units []Unit) error {
 	for len(units) > 0 {
 		q.mu.Lock()
-		file, end, _ := q.fileOfLocked(first)
+		file, end, ok := q.fileOfLocked(first)
 		q.mu.Unlock()
+		if !ok || end <= first {
+			return fmt.Errorf("queue %d/%d: removed during the repair: %w", q.key.Topic, q.key.Queue, ErrOutOfRange)
+		}
 		count := min(len(units), int(end-first))
 		var encoded []byte
 		for _, u := range units[:count] {

@@ -11,8 +11,8 @@ import (
 	"github.com/raftmq/raftmq/internal/vfs"
 )
 
-// damagedMark is a file in Dir that says that a consume queue was found damaged: the next start repairs it, or
-// makes the queues again.
+// damagedMark is a file in Dir that says that a consume queue was found damaged: the next start has all queues
+// checked in the background, or makes them again.
 const damagedMark = "consumequeue.damaged"
 
 // markFormat is the content of that file if the damage is a block: topic id, queue id and the block's first ordinal.
@@ -26,6 +26,9 @@ func (s *State) mark(err error) {
 		return
 	}
 	block, _ := errors.AsType[*consumequeue.BlockError](err)
+	if block == nil {
+		_ = s.unmark() // a mark that names a block asks for less
+	}
 	if fileErr := writeMark(s.opts.FS, s.opts.Dir, block); fileErr != nil {
 		err = errors.Join(err, fileErr)
 	}
@@ -81,6 +84,16 @@ func (s *State) readMark() (marked, namesBlock bool, err error) {
 		return true, false, nil
 	}
 	return true, true, nil
+}
+
+// unmarkChecked removes the mark after a complete check, unless other damage has ended the member meanwhile.
+func (s *State) unmarkChecked() error {
+	s.apply.Lock()
+	defer s.apply.Unlock()
+	if s.apply.failed != nil {
+		return nil
+	}
+	return s.unmark()
 }
 
 func (s *State) unmark() error {

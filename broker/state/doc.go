@@ -27,7 +27,7 @@
 //	checkpoint_cost.go  when a periodic checkpoint waits, because it would write more than the log
 //	database.go    state.db (bbolt): a transaction is a checkpoint with the applied index inside
 //	image.go       an image, and the digest that ends it; make_image.go: at a boundary
-//	start.go       whether to resume or rebuild at startup; damage.go, rebuild.go: damaged files are made again; install.go: an image takes the place of the state
+//	start.go       whether to resume or rebuild at startup; damage.go, repair.go, rebuild.go: damaged files are made again; install.go: an image takes the place of the state
 //	numbering.go   queue offsets after a restore or a recovery, and the command that moves them
 //	expire.go      retention per topic: the first ordinal of each queue
 //	light.go       light queues, whose data and commands are in package light

@@ -183,6 +183,7 @@ func (m *member) kill() {
 	if m.state == nil {
 		return
 	}
+	m.state.repairer.close()
 	m.state.keys.close()
 	m.state.checkpointer.close()
 	m.state.ready.Store(false)

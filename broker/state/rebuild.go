@@ -3,6 +3,7 @@ package state
 import (
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
@@ -34,6 +35,7 @@ func (s *State) rebuild(target, newest offset.Index) error {
 	if err := s.unmark(); err != nil { // from here on, state.db and the queues are whole at each checkpoint
 		return err
 	}
+	s.repairer.start(false)
 	return s.replayUpTo(target, newest)
 }
 
@@ -122,3 +124,32 @@ func committedAt(h raftlog.Host, index offset.Index) (c raftlog.Committed, ok bo
 	at, err := h.Log().DataPosition(index)
 	return raftlog.Committed{Index: e.Index, Term: e.Term, Position: at, AppendedAt: e.AppendedAt, Data: e.Data}, err == nil, err
 }
+
+// ErrInterrupted ends a Start that was reading the log when [State.Interrupt] was called. The next Start continues a
+// rebuild where this one has stopped.
+var ErrInterrupted = errors.New("the rebuild of the state was interrupted")
+
+// rebuildProgress is how far Start has read the log for a rebuild.
+type rebuildProgress struct {
+	done, total atomic.Int64 // entries
+	interrupted atomic.Bool
+}
+
+// advance notes that the entries from first to last are read up to index.
+func (p *rebuildProgress) advance(first, index, last offset.Index) error {
+	p.done.Store(int64(index - first))
+	p.total.Store(int64(last + 1 - first))
+	if p.interrupted.Load() {
+		return ErrInterrupted
+	}
+	return nil
+}
+
+// Rebuilding returns how many of the log's entries Start has read in order to rebuild the state and the
+// consume queues, and how many it must. total is 0 unless Start is doing that.
+func (s *State) Rebuilding() (done, total int64) {
+	return s.rebuilding.done.Load(), s.rebuilding.total.Load()
+}
+
+// Interrupt makes a Start that rebuilds the state fail with ErrInterrupted. It has no other effect.
+func (s *State) Interrupt() { s.rebuilding.interrupted.Store(true) }

@@ -1,103 +1,201 @@
 package state
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
 
-// ErrInterrupted ends a Start that was reading the log when [State.Interrupt] was called. The next Start continues a
-// rebuild where this one has stopped.
-var ErrInterrupted = errors.New("the rebuild of the state was interrupted")
+const (
+	// repairWait is how long a read waits for the repair of a block. The block of a quiet queue may cover much log.
+	repairWait = time.Second
+	// checkPause follows each 32 KiB that the check of the queues reads, which limits it to 8 MiB a second.
+	checkPause = 4 * time.Millisecond
+	// repairAttempts is how often a repair reads a damaged part of the log, which may be repaired meanwhile.
+	repairAttempts = 10
+)
 
-// rebuildProgress is how far Start has read the log for a rebuild or a repair.
-type rebuildProgress struct {
-	done, total atomic.Int64 // entries
-	interrupted atomic.Bool
+// queueRepairer writes damaged blocks of the consume queues again from the log while the member serves. One fault
+// seldom hits only the block that a read has met, so it then checks all other blocks. The mark (damage.go) stays until
+// that check is complete, so a start repeats it. Damage that takes a rebuild ends the process.
+type queueRepairer struct {
+	state   *State
+	asked   chan repairRequest
+	running atomic.Pointer[context.Context] // nil before start
+	cancel  context.CancelFunc
+	ended   sync.WaitGroup
+
+	// Owned by run.
+	isChecking  bool
+	unchecked   []consumequeue.Key
+	next        offset.Queue // in unchecked[0]
+	entriesLeft int64        // how much of the log repairs may still read before a rebuild is cheaper
 }
 
-// advance notes that the entries from first to last are read up to index.
-func (p *rebuildProgress) advance(first, index, last offset.Index) error {
-	p.done.Store(int64(index - first))
-	p.total.Store(int64(last + 1 - first))
-	if p.interrupted.Load() {
-		return ErrInterrupted
+type repairRequest struct {
+	block consumequeue.BlockError
+	done  chan error // has room for the result
+}
+
+// start begins to serve repairs of the live queues. isMarked says that a check is due.
+func (r *queueRepairer) start(isMarked bool) {
+	ctx, cancel := context.WithCancel(context.Background())
+	r.asked, r.cancel = make(chan repairRequest), cancel
+	if isMarked {
+		r.beginCheck()
 	}
-	return nil
+	r.running.Store(&ctx)
+	r.ended.Go(func() { r.run(ctx) })
 }
 
-// Rebuilding returns how many of the log's entries Start has read in order to rebuild or repair the state and the
-// consume queues, and how many it must. total is 0 unless Start is doing that.
-func (s *State) Rebuilding() (done, total int64) {
-	return s.rebuilding.done.Load(), s.rebuilding.total.Load()
+// close interrupts the repair under way and waits for its end.
+func (r *queueRepairer) close() {
+	if r.cancel != nil {
+		r.cancel()
+	}
+	r.ended.Wait()
 }
 
-// Interrupt makes a Start that rebuilds or repairs the state fail with ErrInterrupted. It has no other effect.
-func (s *State) Interrupt() { s.rebuilding.interrupted.Store(true) }
+// await is consumequeue.Options.OnDamage. It may be called from any goroutine.
+func (r *queueRepairer) await(block consumequeue.BlockError) error {
+	ctx := r.running.Load()
+	if ctx == nil {
+		return &block
+	}
+	timeout := time.NewTimer(repairWait)
+	defer timeout.Stop()
+	request := repairRequest{block, make(chan error, 1)}
+	for asked := r.asked; ; asked = nil {
+		select {
+		case asked <- request:
+		case err := <-request.done:
+			return err
+		case <-timeout.C:
+			return consumequeue.ErrRepairing
+		case <-(*ctx).Done():
+			return &block
+		}
+	}
+}
 
-// repairQueues repairs all damaged blocks, because one fault seldom hits only the block that a read has met. Its
-// arguments and errors are those of repairQueue. It gives up once it has read as much of the log as a rebuild would.
-func (s *State) repairQueues(store *consumequeue.Store, applied offset.Index) error {
-	entriesLeft := int64(applied+1) - int64(s.host.Log().FirstIndex())
-	for _, k := range store.Keys() {
-		if s.rebuilding.interrupted.Load() {
-			return ErrInterrupted
+// run serves reads, and checks in between, until ctx ends. Once a repair has failed, so do all later ones.
+func (r *queueRepairer) run(ctx context.Context) {
+	var failure error
+	for {
+		var due <-chan time.Time
+		if r.isChecking && failure == nil {
+			due = time.After(checkPause)
 		}
-		block, err := store.FindDamage(k, 0)
-		for ; block != nil; block, err = store.FindDamage(k, block.First) {
-			if entriesLeft <= 0 {
-				return fmt.Errorf("too many blocks to repair one by one: %w", consumequeue.ErrDamaged)
+		select {
+		case <-ctx.Done():
+		case <-due:
+			failure = r.checkNext(ctx)
+		case request := <-r.asked:
+			if failure == nil {
+				failure = r.repair(ctx, request.block)
 			}
-			s.opts.Logger.Warn("repairing a consume queue from the log", "topicId", k.Topic, "queueId", k.Queue, "ordinal", int64(block.First))
-			if err := s.repairQueue(store, *block, applied); err != nil {
-				return err
+			if ctx.Err() == nil {
+				request.done <- failure
 			}
-			entriesLeft -= max(s.rebuilding.total.Load(), 1)
 		}
-		if err != nil {
+		if ctx.Err() != nil {
+			return
+		}
+		if failure != nil {
+			r.state.mark(failure)
+		}
+	}
+}
+
+func (r *queueRepairer) beginCheck() {
+	log := r.state.host.Log()
+	r.isChecking, r.unchecked, r.next = true, r.state.store.Keys(), 0
+	r.entriesLeft = int64(log.NextIndex() - log.FirstIndex())
+}
+
+// checkNext checks the next blocks, and removes the mark after the last.
+func (r *queueRepairer) checkNext(ctx context.Context) error {
+	for ; len(r.unchecked) > 0; r.unchecked, r.next = r.unchecked[1:], 0 {
+		next, err := r.state.store.Check(r.unchecked[0], r.next)
+		if block, ok := errors.AsType[*consumequeue.BlockError](err); ok {
+			return r.repair(ctx, *block) // the block is checked again; entriesLeft ends repairs that have no effect
+		}
+		if err != nil || next != r.next {
+			r.next = next
 			return err
 		}
 	}
+	r.isChecking = false
+	r.state.opts.Logger.Info("all consume queues are checked")
+	if err := r.state.unmarkChecked(); err != nil {
+		r.state.opts.Logger.Warn("the next start checks the consume queues again", "error", err)
+	}
 	return nil
 }
 
-// repairQueue writes the damaged blocks of a consume queue again from the part of the log that they cover. The queues
-// stand at the entry applied. The error is consumequeue.ErrDamaged if that takes a rebuild: the blocks begin before the
-// log, or not all messages in that part were accepted, which only Apply can tell.
-func (s *State) repairQueue(store *consumequeue.Store, damage consumequeue.BlockError, applied offset.Index) error {
-	log := s.host.Log()
-	indexAt := func(p offset.Physical, outside offset.Index) (offset.Index, error) {
-		e, err := log.EntryAt(p)
-		if errors.Is(err, commitlog.ErrNotFound) {
-			return outside, nil
-		}
-		return e.Index, err
+// repair writes a block and its damaged neighbours again. Any error is consumequeue.ErrDamaged: it takes a rebuild.
+func (r *queueRepairer) repair(ctx context.Context, block consumequeue.BlockError) error {
+	s := r.state
+	if !r.isChecking {
+		_ = writeMark(s.opts.FS, s.opts.Dir, &block) // otherwise reads find what a restart leaves unchecked
+		r.beginCheck()
 	}
+	isNeeded := false
+	find := func(after, before offset.Physical) ([]consumequeue.Unit, error) {
+		if r.entriesLeft <= 0 {
+			return nil, errors.New("too many blocks to repair one by one")
+		}
+		isNeeded = true
+		s.opts.Logger.Warn("repairing a consume queue from the log", "topicId", block.Queue.Topic, "queueId", block.Queue.Queue, "ordinal", int64(block.First))
+		return r.unitsBetween(ctx, block.Queue, after, before)
+	}
+	err := s.store.Repair(block, find)
+	for attempt := 1; errors.Is(err, commitlog.ErrCorrupt) && attempt < repairAttempts && wait.Sleep(ctx, repairWait); attempt++ {
+		err = s.store.Repair(block, find)
+	}
+	if err != nil {
+		return fmt.Errorf("%w: queue %s at %d: %v", consumequeue.ErrDamaged, keyName(block.Queue), block.First, err)
+	}
+	if isNeeded && s.opts.OnRepair != nil {
+		s.opts.OnRepair(fmt.Sprintf("consume queue %s: the block at %d does not match its checksum", keyName(block.Queue), block.First))
+	}
+	return nil
+}
 
-	return store.Repair(damage, func(after, before offset.Physical) (units []consumequeue.Unit, err error) {
-		first, err := indexAt(after, log.FirstIndex())
+// unitsBetween returns the units of the messages for queue k between two positions, whether Apply has accepted them or
+// not: only Apply can tell. after is negative if the queue has no earlier unit.
+func (r *queueRepairer) unitsBetween(ctx context.Context, k consumequeue.Key, after, before offset.Physical) (units []consumequeue.Unit, err error) {
+	log := r.state.host.Log()
+	first := log.FirstIndex()
+	if after >= log.FirstPosition() {
+		e, err := log.EntryAt(after)
 		if err != nil {
 			return nil, err
 		}
-		if first > 1 && after < log.FirstPosition() {
-			return nil, fmt.Errorf("the blocks may begin before the log: %w", consumequeue.ErrDamaged)
-		}
-		last, err := indexAt(before, applied)
-		for index := max(first, 1); err == nil && index <= last; index++ {
-			if err = s.rebuilding.advance(first, index, last); err == nil {
-				err = s.eachUnit(index, damage.Queue, func(u consumequeue.Unit) {
-					if u.Position > after && u.Position < before {
-						units = append(units, u)
-					}
-				})
+		first = e.Index
+	} else if first > 1 {
+		return nil, errors.New("the blocks may begin before the log")
+	}
+	last, err := log.EntryAt(before)
+
+	for index := first; err == nil && index <= last.Index; index++ {
+		r.entriesLeft--
+		err = cmp.Or(ctx.Err(), r.state.eachUnit(index, k, func(u consumequeue.Unit) {
+			if u.Position > after && u.Position < before {
+				units = append(units, u)
 			}
-		}
-		return units, err
-	})
+		}))
+	}
+	return units, err
 }
 
 // eachUnit calls visit for the messages for queue k in an entry, whether Apply has accepted them or not.

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -63,11 +65,14 @@ func TestDamagedBlocksAreRepairedFromTheirPartOfTheLog(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if _, err := m.state.Units(nil, k, max(first, offset.Queue(50*tt.blocks[0])), 1); !errors.Is(err, consumequeue.ErrDamaged) {
+			_, err := m.state.Units(nil, k, max(first, offset.Queue(50*tt.blocks[0])), 1)
+			if errors.Is(err, consumequeue.ErrDamaged) != tt.rebuilds || (err == nil) == tt.rebuilds {
 				t.Fatalf("the read has ended with %v", err)
 			}
-			m.restart()
-			m.host.fatal = nil
+			if tt.rebuilds {
+				m.restart()
+				m.host.fatal = nil
+			}
 			got, err := m.state.Units(nil, k, first, messages)
 			m.restart()
 			if err != nil || !slices.Equal(got, want) || len(m.host.fatal) > 0 {
@@ -81,11 +86,11 @@ func TestDamagedBlocksAreRepairedFromTheirPartOfTheLog(t *testing.T) {
 	}
 }
 
-func TestOneStartRepairsAllDamagedQueues(t *testing.T) {
+func TestOneDamagedBlockHasAllQueuesCheckedWithAtMostOneRestart(t *testing.T) {
 	const blockBits, messages = 8 * 1020, 320
 	for name, tt := range map[string]struct {
 		queues      int32
-		metByOther  bool // another member of the node has met damage
+		metByOther  bool // another member of the node has met damage, and the node starts again
 		wantRebuild bool
 	}{
 		"two blocks in each of two queues": {queues: 2},
@@ -93,45 +98,85 @@ func TestOneStartRepairsAllDamagedQueues(t *testing.T) {
 		"another member is marked":         {queues: 2, metByOther: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var logged bytes.Buffer
-			m := newMember(t, func(o *Options) { o.Logger = hclog.New(&hclog.LoggerOptions{Output: &logged}) })
-			topic := m.createTopic("A", tt.queues)
-			for i := range tt.queues * messages {
-				m.append(send(topic.ID, i%tt.queues, 0, "wanted"))
-			}
-			m.checkpoint()
-			readAll := func() (units []consumequeue.Unit, err error) {
-				for queue := int32(0); queue < tt.queues && err == nil; queue++ {
-					units, err = m.state.Units(units, consumequeue.Key{Topic: topic.ID, Queue: queue}, 0, messages)
+			synctest.Test(t, func(t *testing.T) {
+				var logged bytes.Buffer
+				m := newMember(t, func(o *Options) { o.Logger = hclog.New(&hclog.LoggerOptions{Output: &logged}) })
+				topic := m.createTopic("A", tt.queues)
+				for i := range tt.queues * messages {
+					m.append(send(topic.ID, i%tt.queues, 0, "wanted"))
 				}
-				return units, err
-			}
-			want, err := readAll()
-
-			for queue := range tt.queues {
-				for _, file := range []int{0, 100} {
-					err = errors.Join(err, m.fs.FlipBit(fmt.Sprintf("m/consumequeue/1/%d/%020d", queue, file), blockBits+333))
+				m.checkpoint()
+				readAll := func() (units []consumequeue.Unit, err error) {
+					for queue := int32(0); queue < tt.queues && err == nil; queue++ {
+						units, err = m.state.Units(units, consumequeue.Key{Topic: topic.ID, Queue: queue}, 0, messages)
+					}
+					return units, err
 				}
-			}
-			if tt.metByOther {
-				err = errors.Join(err, m.fs.MkdirAll("other"), writeMark(m.fs, "other", nil))
-				ShareDamageMark(m.fs, []string{"m", "other", "new"})
-			} else if _, err := readAll(); !errors.Is(err, consumequeue.ErrDamaged) {
-				t.Fatalf("the read has ended with %v", err)
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
+				want, err := readAll()
 
-			m.restart()
-			m.host.fatal = nil
-			got, err := readAll()
-			m.kill()
-			if !slices.Equal(got, want) || strings.Contains(logged.String(), "rebuilding the state") != tt.wantRebuild {
-				t.Errorf("%d of %d units are read: %v\n%s", len(got), len(want), err, &logged)
-			}
+				for queue := range tt.queues {
+					for _, file := range []int{0, 100} {
+						err = errors.Join(err, m.fs.FlipBit(fmt.Sprintf("m/consumequeue/1/%d/%020d", queue, file), blockBits+333))
+					}
+				}
+				if tt.metByOther {
+					err = errors.Join(err, m.fs.MkdirAll("other"), writeMark(m.fs, "other", nil))
+					ShareDamageMark(m.fs, []string{"m", "other", "new"})
+					m.restart()
+					if strings.Contains(logged.String(), "repairing") {
+						t.Errorf("the start has waited for the check:\n%s", &logged)
+					}
+				} else {
+					_, readErr := m.state.Units(nil, consumequeue.Key{Topic: topic.ID}, 50, 1)
+					err = errors.Join(err, readErr)
+				}
+				if err != nil {
+					t.Fatal(err)
+				}
+
+				time.Sleep(time.Second)
+				synctest.Wait()
+				if (len(m.host.fatal) > 0) != tt.wantRebuild {
+					t.Errorf("fatal: %v", m.host.fatal)
+				}
+				m.restart()
+				m.host.fatal = nil
+				repairs := strings.Count(logged.String(), "repairing")
+				got, err := readAll()
+				marked, _, _ := m.state.readMark()
+				m.kill()
+				isRebuilt, isLate := strings.Contains(logged.String(), "rebuilding the state"), strings.Count(logged.String(), "repairing") > repairs
+				if !slices.Equal(got, want) || isRebuilt != tt.wantRebuild || isLate || marked {
+					t.Errorf("%d of %d units are read: %v; marked: %v\n%s", len(got), len(want), err, marked, &logged)
+				}
+			})
 		})
 	}
+}
+
+func TestASlowRepairHoldsUpOnlyTheReadsOfItsBlock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMember(t)
+		m.story()
+		m.checkpoint()
+		want, _ := m.state.Units(nil, storyKey, 0, 200)
+		if err := m.fs.FlipBit("m/consumequeue/1/0/00000000000000000000", 333); err != nil {
+			t.Fatal(err)
+		}
+		_, release := m.fs.Hang(func(op vfs.Op) bool { return op.Kind == vfs.OpWrite && strings.Contains(op.Path, "consumequeue/") })
+		if _, err := m.state.Units(nil, storyKey, 5, 1); !errors.Is(err, consumequeue.ErrRepairing) {
+			t.Errorf("the read of the block has ended with %v", err)
+		}
+		if _, err := m.state.Units(nil, storyKey, 50, 1); err != nil {
+			t.Errorf("the read of the next block has ended with %v", err)
+		}
+		m.must(AppendBoundary(nil))
+		release()
+		if got, err := m.state.Units(nil, storyKey, 0, 200); !slices.Equal(got, want) || len(m.host.fatal) > 0 {
+			t.Errorf("%d of %d units are read: %v, %v", len(got), len(want), err, m.host.fatal)
+		}
+		m.kill()
+	})
 }
 
 // Each start is ended after a third of the log, by a stop or by a failure that leaves no time for a checkpoint.

@@ -14,7 +14,7 @@ import (
 //
 //	state.db and queues whole, A ≥ S    go on at A
 //	whole, A < S, and the log has A+1   a rebuild was interrupted: Apply over the log up to S
-//	a block of a queue marked damaged   repair all such blocks from the log (repair.go), and go on as if whole
+//	a block of a queue marked damaged   go on as if whole; the queues are checked and repaired in the background (repair.go)
 //	damaged otherwise, or A < S         rebuild: nothing if the log begins at 1, else the oldest image in it, and Apply over
 //	                                    the log up to max(A, S), which is known to be committed
 //	no image, and the log begins later  ErrQuarantined: the state cannot be made, and starting empty would lose it
@@ -23,6 +23,7 @@ func (s *State) Start(h raftlog.Host) error {
 	s.host = h
 	err := s.open()
 	if s.rebuilding.total.Store(0); err != nil {
+		s.repairer.close()
 		return closeAll(err, s.store, s.db)
 	}
 	s.TrimBefore(h.Log().FirstIndex())
@@ -114,14 +115,6 @@ func (s *State) openQueues(m *machine, tails []consumequeue.Tail) (whole bool, e
 		return false, nil
 	}
 	store, err := consumequeue.Open(s.opts.Queues, tails)
-	if err == nil && marked {
-		if err = s.repairQueues(store, m.meta.applied); err == nil {
-			err = s.unmark()
-		}
-		if err != nil {
-			err = errors.Join(err, store.Close())
-		}
-	}
 	if errors.Is(err, consumequeue.ErrDamaged) {
 		s.opts.Logger.Error("consume queues are damaged; rebuilding them", "error", err)
 		return false, nil
@@ -130,6 +123,7 @@ func (s *State) openQueues(m *machine, tails []consumequeue.Tail) (whole bool, e
 		return false, err
 	}
 	s.begin(m, store)
+	s.repairer.start(marked)
 	return true, nil
 }
 

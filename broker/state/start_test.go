@@ -151,8 +151,9 @@ func TestDamageFoundByAReadIsHealedByTheNextStart(t *testing.T) {
 	m.story()
 	m.checkpoint()
 	want := m.digest()
-	if err := m.fs.FlipBit("m/consumequeue/1/0/00000000000000000000", 333); err != nil {
-		t.Fatal(err)
+	f, err := m.fs.OpenReadWrite("m/consumequeue/1/0/00000000000000000000")
+	if err != nil || f.Truncate(100) != nil || f.Close() != nil {
+		t.Fatal("the file was not cut", err)
 	}
 	if _, err := m.state.Units(nil, storyKey, 5, 1); !errors.Is(err, consumequeue.ErrDamaged) {
 		t.Fatalf("read gave %v", err)
@@ -352,8 +353,8 @@ func TestTheStateGoesOnWithoutSpaceForAnImage(t *testing.T) {
 	}
 }
 
-// Damage that a checkpoint meets, here when it looks for where the queues begin after a Retain, does not end every life of the member.
-func TestDamageFoundByACheckpointIsHealedByTheNextStart(t *testing.T) {
+// Damage that a checkpoint meets, here when it looks for where the queues begin after a Retain, does not end the member.
+func TestDamageFoundByACheckpointIsRepaired(t *testing.T) {
 	m := newMember(t)
 	m.story()
 	m.checkpoint()
@@ -362,11 +363,6 @@ func TestDamageFoundByACheckpointIsHealedByTheNextStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	m.must(AppendRetain(nil, m.state.Boundaries()[0].Index))
-	if err := m.state.checkpoint(true); !errors.Is(err, consumequeue.ErrDamaged) || len(m.host.fatal) != 1 {
-		t.Fatalf("checkpoint gave %v, fatal %v", err, m.host.fatal)
-	}
-	m.host.fatal = nil
-	m.restart()
 	m.checkpoint()
 	if got := m.state.Range(storyKey); got.Min <= ranged.Min || got.Max != ranged.Max || len(m.host.fatal) > 0 {
 		t.Errorf("range %v, fatal %v", got, m.host.fatal)

@@ -57,7 +57,9 @@ type Options struct {
 	OnLeaderStart func(member string, term offset.Term)
 	// OnInstall is called after an image replaced the state.
 	OnInstall func()
-	Logger    hclog.Logger
+	// OnRepair is called after a damaged part of a consume queue was written again from the log. It must not block.
+	OnRepair func(damage string)
+	Logger   hclog.Logger
 }
 
 // EnsureDefaults fills zero values.
@@ -113,6 +115,7 @@ type State struct {
 	keys         keyIndexer
 	digests      digests
 	rebuilding   rebuildProgress
+	repairer     queueRepairer
 }
 
 var _ raftlog.Applier = (*State)(nil)
@@ -125,6 +128,7 @@ func New(o Options) *State {
 	s.live.Store(newMachine(noQueues{}))
 	s.checkpointer.init(s)
 	s.keys.init(s)
+	s.repairer.state, s.opts.Queues.OnDamage = s, s.repairer.await
 	return s
 }
 
@@ -229,6 +233,7 @@ func (s *State) failLocked(err error) {
 
 // Stop checkpoints and closes the state; nothing is applied afterwards.
 func (s *State) Stop() error {
+	s.repairer.close()
 	s.keys.close()
 	s.keys.last()
 	s.checkpointer.close()

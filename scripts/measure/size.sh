@@ -56,14 +56,12 @@ start_leader() {
   until bench produce --topic $topic --warmup 0s --messages 1 2>/dev/null; do sleep 0.1; done
 }
 
-# repair overwrites a byte in a file of queue 0, has the leader find that, and returns when it serves again with the byte restored.
+# repair overwrites a byte in a file of queue 0, has the leader find that, and returns when the byte is restored.
 repair() {
-  local file at=$((20 * 1020)) pid
-  file=$(find "$data" -path '*/consumequeue/*/0/*' -type f -size +30k | sort | sed -n 1p) pid=$(field PID "$leader")
+  local file at=$((20 * 1020))
+  file=$(find "$data" -path '*/consumequeue/*/0/*' -type f -size +30k | sort | sed -n 1p)
   printf '\377' | dd of="$file" bs=1 seek=$at conv=notrunc status=none
-  "$work/lookups" "$(field CLIENT "$leader")" $topic read $((10#$(basename "$file") + 20 * 50)) >&2 || true
-  timeout 60 tail --pid="$pid" -s 0.05 -f /dev/null # the process ends with its only member
-  start_leader
+  "$work/lookups" "$(field CLIENT "$leader")" $topic read $((10#$(basename "$file") + 20 * 50)) >&2
   [ "$(od -An -tx1 -j $at -N 1 "$file")" = " 00" ] || { echo "$file was not repaired" >&2 && kill $$; }
 }
 
@@ -95,7 +93,9 @@ for size; do
   send 100000 # which the restart finds behind its checkpoint
   dev kill "$leader" >/dev/null
   timed "Restart after a kill" leader start_leader
-  timed "Repair of a damaged consume queue" leader repair
+  before=$(ticks leader)
+  note "Repair of a damaged consume queue, s" "$(seconds repair)"
+  note "Repair of a damaged consume queue, s of CPU" "$(awk -v ticks=$(($(ticks leader) - before)) 'BEGIN { printf "%.1f\n", ticks / 100 }')"
   timed "A follower fetches a tenth of the log" follower follow $((size / 10))
   fetched=$(log_megabytes "$follower")
   dev kill "$follower" >/dev/null
