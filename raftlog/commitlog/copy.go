@@ -8,22 +8,11 @@ import (
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
-// copyChunk is how much Copy reads at once.
-const copyChunk = fetchCostMax
-
 // Copy writes the records from first to last, both inclusive, as they lie in the log, without what the files have
 // around them. Every byte is verified before it is written. ErrNotFound: retention or a reset has taken a record away.
-// Unless it copies a single record, it leaves the page cache as it found it.
 func (l *Log) Copy(w io.Writer, first, last offset.Index) error {
-	r := onceReader{log: l}
-	for i := first; i <= last; i += offset.Index(max(len(r.sizes), 1)) {
-		var b []byte
-		var err error
-		if first == last { // the caller goes record by record, and relies on the kernel's read-ahead
-			b, err = retry(l, func() (found, error) { return l.findIndex(i) }, l.readRecord)
-		} else {
-			b, err = r.next(i, last, copyChunk)
-		}
+	for i := first; i <= last; i++ {
+		b, err := retry(l, func() (found, error) { return l.findIndex(i) }, l.readRecord)
 		if err != nil {
 			return fmt.Errorf("entry %d: %w", i, err)
 		}

@@ -1,7 +1,6 @@
 package commitlog
 
 import (
-	"io"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -59,20 +58,15 @@ func TestPrefetchReadsOnlyWhatIsMissing(t *testing.T) {
 	}
 }
 
-func TestOneTimeReadsLeaveThePageCacheAlone(t *testing.T) {
+func TestScrubLeavesThePageCacheAlone(t *testing.T) {
 	m := vfs.NewMem()
 	l, _ := spread(t, m, 2500)
-	for name, read := range map[string]func() error{
-		"scrub": func() error { return l.Scrub(t.Context(), 1<<40, nil) },
-		"copy":  func() error { return l.Copy(io.Discard, l.FirstIndex(), l.LastIndex()) },
-	} {
-		m.DropCache()
-		l.Prefetch([]Extent{{100_000, 50_000}})
-		before := m.CacheStats()
-		must(t, read())
-		if after := m.CacheStats(); after.Cached != before.Cached || after.Read < 2<<20 || after.Requests > 15 {
-			t.Errorf("%s: the disk had done %+v before, and %+v after", name, before, after)
-		}
+	m.DropCache()
+	l.Prefetch([]Extent{{100_000, 50_000}})
+	before := m.CacheStats()
+	must(t, l.Scrub(t.Context(), 1<<40, nil))
+	if after := m.CacheStats(); after.Cached != before.Cached || after.Read < 2<<20 || after.Requests > 15 {
+		t.Errorf("the disk had done %+v before, and %+v after", before, after)
 	}
 }
 
