@@ -75,8 +75,13 @@ var namesrvMutants = []mutant{
 	},
 	{
 		name: "cached-route-ignores-tools", what: "tools and producers share a cached route, although tools must see no follower aliases",
-		file: "namesrv/handle_route.go", is: ", doors: doors}", becomes: "}",
+		file: "namesrv/handle_route.go", is: "\t\tdoors:   doors,\n", becomes: "",
 		pkg: "namesrv", test: "TestCachedResponsesEqualAScan",
+	},
+	{
+		name: "route-always-quoted", what: "clients that read only bare broker ids get quoted ones",
+		file: "namesrv/handle_route.go", is: "\t\tbareIDs: bareIDs,\n", becomes: "",
+		pkg: "namesrv", test: "TestOnlyClientsThatNeedThemGetBareBrokerIDs",
 	},
 	{
 		name: "cached-route-ignores-subnet", what: "clients of nested networks share a cached route",
