@@ -3,6 +3,7 @@ package broker
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -43,6 +44,40 @@ func TestOrderedPopWaitsForTheMessageGroup(t *testing.T) {
 		g.wantPopped("after the leases", again, "4/1 6/1 a1/1 a3/1 b2/1 b5/1")
 		g.invisible(next, "g", "T", &again[0], 0)
 		g.wantPopped("a3 is held by another one", g.pop(next, ordered(32, "")), "a1/2")
+	})
+}
+
+// An ordered batch is as full as the queue allows, however little of it an earlier request has looked at.
+func TestAnOrderedBatchIsFull(t *testing.T) {
+	one(t, nil, func(t *testing.T, g *testGroup) {
+		ordered := func(more ...any) protocol.Fields {
+			return popFields("g", "T", append([]any{"order", true, "initMode", protocol.InitFromFirst, "maxMsgNums", 3}, more...)...)
+		}
+		send := func(n int) { g.send(0, "T", 0, "__SHARDINGKEY\x01a\x02", fmt.Sprint("m", n), protocol.Success) }
+		send(0)
+		notified := g.call(0, protocol.CodeNotification, ordered("pollTime", 0), nil)
+		if has, _ := notified.Ext.Get("hasMsg"); has != "true" {
+			t.Fatalf("the notification: %d %q %v", notified.Code, notified.Remark, notified.Ext)
+		}
+
+		const count = 150 // more than the leader reads at a time
+		for n := 1; n < count; n++ {
+			send(n)
+		}
+		for n := 0; n < count; n += 3 {
+			want := []string{fmt.Sprintf("m%d/0", n), fmt.Sprintf("m%d/0", n+1), fmt.Sprintf("m%d/0", n+2)}
+			slices.Sort(want)
+			got := g.pop(0, ordered())
+			g.wantPopped("a batch", got, strings.Join(want, " "))
+			for _, one := range got {
+				g.ack(0, "g", "T", one, protocol.Success)
+			}
+		}
+
+		send(count)
+		g.call(0, protocol.CodeNotification, ordered("pollTime", 0), nil)
+		send(count + 1)
+		g.wantPopped("one for each message group", g.pop(0, ordered("onePerMessageGroup", true)), "m150/0")
 	})
 }
 

@@ -174,7 +174,7 @@ func (sc *scanner) reserveOrdered(b *batch, q *queue, end offset.Queue, limit, p
 	}
 
 	for _, lane := range l.attempts[b.attempt] {
-		candidates = sc.reserveLaneHead(b, q, lane, limit-len(candidates), true, candidates)
+		candidates = sc.reserveLaneHead(b, q, lane, limit, limit, true, candidates)
 	}
 	if len(candidates) > 0 {
 		return b.sortAndTrim(q, candidates), nil
@@ -202,7 +202,7 @@ func (sc *scanner) reserveOrdered(b *batch, q *queue, end offset.Queue, limit, p
 			break
 		}
 		if lane, ok := b.takeHandedOver(); ok {
-			candidates = sc.reserveLaneHead(b, q, lane, min(limit-len(candidates), perLane), false, candidates)
+			candidates = sc.reserveLaneHead(b, q, lane, limit, perLane, false, candidates)
 			continue
 		}
 		if len(l.ready) == 0 {
@@ -223,19 +223,20 @@ func (sc *scanner) reserveOrdered(b *batch, q *queue, end offset.Queue, limit, p
 		lane := l.ready[0]
 		l.ready = l.ready[1:]
 		delete(l.isReady, lane)
-		candidates = sc.reserveLaneHead(b, q, lane, min(limit-len(candidates), perLane), false, candidates)
+		candidates = sc.reserveLaneHead(b, q, lane, limit, perLane, false, candidates)
 	}
 	return b.sortAndTrim(q, candidates), nil
 }
 
-// reserveLaneHead reserves up to limit messages from the head of a lane and appends them to dst. It stops at the first
-// message that is reserved, exhausted or leased to another attempt. With ownOnly, it reserves only messages that b's
-// attempt already holds. q.mu must be held.
+// reserveLaneHead reserves messages from the head of a lane and appends them to dst, until dst has limit messages, or
+// perLane of this lane. It continues behind those that dst has already, because the index may have grown since. It
+// stops at the first other message that is reserved, exhausted or leased to another attempt. With ownOnly, it reserves
+// only messages that b's attempt already holds. q.mu must be held.
 //
 // A message that was never delivered is not batched with a redelivery. Otherwise a consumer that keeps failing on the
 // first message of its batch and acknowledges the rest would work through the whole message group ahead of that
 // message.
-func (sc *scanner) reserveLaneHead(b *batch, q *queue, lane uint32, limit int, ownOnly bool, dst []candidate) []candidate {
+func (sc *scanner) reserveLaneHead(b *batch, q *queue, lane uint32, limit, perLane int, ownOnly bool, dst []candidate) []candidate {
 	redelivers := false
 	for next := 0; next < len(q.lanes.byLane[lane]); next++ {
 		at := q.lanes.byLane[lane][next]
@@ -246,7 +247,13 @@ func (sc *scanner) reserveLaneHead(b *batch, q *queue, lane uint32, limit int, o
 			q.lanes.remove(at, lane)
 			next--
 			continue
-		case limit == 0, q.reservedOffsets[at], ownOnly && !owned, status == state.Taken && lease.Until > b.now && !owned, !owned && isExhausted(b.group, &lease):
+		case q.reservedOffsets[at] && slices.ContainsFunc(dst, func(c candidate) bool { return c.offset == at }):
+			redelivers = redelivers || status == state.Taken
+			perLane--
+			continue
+		case len(dst) >= limit, perLane <= 0:
+			return dst
+		case q.reservedOffsets[at], ownOnly && !owned, status == state.Taken && lease.Until > b.now && !owned, !owned && isExhausted(b.group, &lease):
 			return dst
 		case b.mustLeave(at):
 			b.routes.handOver(lane, at)
@@ -263,7 +270,7 @@ func (sc *scanner) reserveLaneHead(b *batch, q *queue, lane uint32, limit int, o
 		}
 		q.reservedOffsets[at] = true
 		dst = append(dst, candidate{at, lane, max(prior, 0), lease.Fence})
-		limit--
+		perLane--
 	}
 	return dst
 }
