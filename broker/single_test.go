@@ -143,6 +143,7 @@ func TestPullAnswers(t *testing.T) {
 		}{
 			{"inside", 0, 3, nil, protocol.Success, 10, "FOUND"},
 			{"few", 0, 3, []any{"maxMsgNums", 2}, protocol.Success, 5, "FOUND"},
+			{"less than no messages", 0, 3, []any{"maxMsgNums", -1}, protocol.Success, 10, "FOUND"},
 			{"at the end", 0, 10, []any{"sysFlag", now}, protocol.PullNotFound, 10, "OFFSET_OVERFLOW_ONE"},
 			{"beyond the end", 0, 15, nil, protocol.PullOffsetMoved, 10, "OFFSET_OVERFLOW_BADLY"},
 			{"an empty queue from 0", 1, 0, nil, protocol.PullNotFound, 0, "NO_MESSAGE_IN_QUEUE"},
@@ -162,8 +163,6 @@ func TestPullAnswers(t *testing.T) {
 		}{
 			{"an unknown topic", []any{"topic", "nowhere"}, protocol.TopicNotExist},
 			{"a queue beyond", []any{"queueId", 99}, protocol.InvalidParameter},
-			{"a negative offset", []any{"queueOffset", -1}, protocol.InvalidParameter},
-			{"less than no messages", []any{"maxMsgNums", -1}, protocol.InvalidParameter},
 			{"a wrong expression", []any{"expressionType", "SQL92", "subscription", "a >"}, protocol.SubscriptionParseFailed},
 			{"a missing field", []any{"queueId", ""}, protocol.SystemError},
 		}

@@ -21,13 +21,7 @@ func (q *pull) decode(r *rpc.Request) error {
 		return err
 	}
 	h := &q.header
-	if h.QueueOffset < 0 {
-		return rpc.Refuse(rpc.ErrBadParameter, "queueOffset %d is negative", h.QueueOffset)
-	}
-	if h.MaxMsgNums < 0 {
-		return rpc.Refuse(rpc.ErrBadParameter, "maxMsgNums %d is negative", h.MaxMsgNums)
-	}
-	if h.MaxMsgNums == 0 { // the Go client's pull consumer leaves the batch size to the broker
+	if h.MaxMsgNums <= 0 { // the Go client's pull consumer leaves the batch size to the broker
 		h.MaxMsgNums = DefaultBatchSize
 	}
 	q.from, q.max = offset.Queue(h.QueueOffset), int(min(h.MaxMsgNums, pullMessages))

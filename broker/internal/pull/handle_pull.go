@@ -85,7 +85,7 @@ func newPuller(d *Deps) *puller {
 func (p *puller) Rules() []rpc.Rule {
 	return []rpc.Rule{
 		{Code: protocol.CodePullMessage, Class: protocol.Consume, Needs: pullPermissions, Follower: rpc.FollowerServes, Handle: p.serve, RewriteHosts: rpc.HostMap.RewriteStoreHosts, ErrorFields: pullErrorFields,
-			Note: "Returns up to 1024 messages if asked to, where RocketMQ stops at 32 by default. Never returns 25. Until the new subscription arrives, a pull by tag gets all tags and a pull by SQL92 expression waits. A follower that may be out of date returns 20"},
+			Note: "Returns up to 1024 messages if asked to, where RocketMQ stops at 32 by default. Never returns 25. A negative offset gets 21 with the consumer offset, if there is one. Until the new subscription arrives, a pull by tag gets all tags and a pull by SQL92 expression waits. A follower that may be out of date returns 20"},
 		{Code: protocol.CodeLitePullMessage, Class: protocol.Consume, Needs: rpc.OnTopicAndGroup(access.Sub), Follower: rpc.FollowerServes, Handle: p.serve, RewriteHosts: rpc.HostMap.RewriteStoreHosts, ErrorFields: pullErrorFields},
 	}
 }
@@ -153,7 +153,7 @@ func (p *puller) serve(r *rpc.Request) error {
 	}
 	q.turn = turnOf(r, q)
 	p.turns.arrive(q.turn, time.Now())
-	if q.light == nil {
+	if q.light == nil && q.hasOffset() {
 		if p.storeStart(r, q) {
 			return nil
 		}

@@ -78,7 +78,9 @@ func (q *pull) checkLight(p *puller, r *rpc.Request) error {
 	if q.topic.Perm&protocol.PermRead == 0 {
 		return rpc.Forbidden(protocol.ForbiddenTopic, "the topic["+q.topic.Name+"] pulling message is forbidden")
 	}
-	q.from = max(q.from, q.held(p.State).Min)
+	if q.hasOffset() {
+		q.from = max(q.from, q.held(p.State).Min)
+	}
 	return nil
 }
 

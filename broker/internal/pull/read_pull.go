@@ -83,10 +83,13 @@ func (p *puller) read(r *rpc.Request, q *pull) pullResult {
 		return homeResult(q)
 	}
 	var res pullResult
-	if q.light != nil {
+	switch {
+	case !q.hasOffset():
+		res = p.resumeResult(q)
+	case q.light != nil:
 		res = q.readLight(p, r)
 		p.addSkips(q, &res)
-	} else {
+	default:
 		p.readQueue(r, q, &res)
 	}
 	if res.count == 0 {

@@ -17,7 +17,7 @@ import (
 // pull from the new offset counts as delivery (see offsets.ResetStatus). A follower leaves such pulls to the leader,
 // because a client that still takes the follower for broker id 0 would pull from it again at once.
 func (p *puller) redirect(r *rpc.Request, q *pull, wasParked bool) bool {
-	if q.light != nil {
+	if q.light != nil || !q.hasOffset() {
 		return false
 	}
 	current, generation, _ := p.State.ConsumerOffset(q.group.Name, q.topic.Name, q.key.Queue)
