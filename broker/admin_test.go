@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"strings"
 	"sync"
@@ -328,10 +329,10 @@ func TestMissingFieldsAreNamed(t *testing.T) {
 		351: fields("topic", "T"),
 		352: fields("group", "g"),
 	}
-	optional := map[string]bool{"defaultTopic": true}
+	optional := map[string]bool{"defaultTopic": true, "14 consumerGroup": true, "35 clientID": true}
 	for code, whole := range requests {
 		for i, f := range whole {
-			if optional[f.Key] {
+			if optional[f.Key] || optional[fmt.Sprint(code, " ", f.Key)] {
 				continue
 			}
 			without := append(append(protocol.Fields{}, whole[:i]...), whole[i+1:]...)

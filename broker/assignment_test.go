@@ -48,7 +48,7 @@ func TestRequestModes(t *testing.T) {
 		}{
 			"a retry topic":    {func(m *protocol.RequestMode) { m.Topic = "%RETRY%g" }, protocol.NoPermission},
 			"an unknown topic": {func(m *protocol.RequestMode) { m.Topic = "nowhere" }, protocol.TopicNotExist},
-			"an unknown group": {func(m *protocol.RequestMode) { m.ConsumerGroup = "nobody" }, protocol.SubscriptionGroupNotExist},
+			"an invalid group": {func(m *protocol.RequestMode) { m.ConsumerGroup = "no.body" }, protocol.InvalidParameter},
 			"an unknown mode":  {func(m *protocol.RequestMode) { m.Mode = "PUSH" }, protocol.InvalidParameter},
 		} {
 			bad := mode

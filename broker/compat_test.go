@@ -78,7 +78,7 @@ func compatPage() string {
 		section := compatSection(info, rules[info.Code])
 		sections[section] = append(sections[section], info)
 	}
-	page := compatHead
+	page := compatHead + compatExceptions
 	for _, section := range []string{byLeader, byMember, byNameServer} {
 		page += section + servedRequests(sections[section])
 	}

@@ -155,6 +155,7 @@ var features = []feature{
 			Committer:      m.committer,
 			FanOuts:        m.fanOuts,
 			Backlog:        m.backlog,
+			Topics:         m.topics,
 			Workers:        m.workers,
 			Auth:           m.auth,
 			Forward:        m.forwarder.ToLeader,

@@ -181,8 +181,7 @@ func TestOffsetsAreCopied(t *testing.T) {
 				t.Errorf("member %d: %v", i, table)
 			}
 		}
-		g.refused(protocol.SubscriptionGroupNotExist, 314, fields("srcGroup", "g", "destGroup", "nobody"))
-		g.refused(protocol.TopicNotExist, 314, fields("srcGroup", "g", "destGroup", "h", "topic", "nowhere"))
+		g.refused(protocol.InvalidParameter, 314, fields("srcGroup", "g", "destGroup", "no.body"))
 		g.refused(protocol.SystemError, 314, fields("srcGroup", "g"))
 		g.refused(protocol.SystemError, 308, fields("topic", "T"))
 	})

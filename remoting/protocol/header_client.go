@@ -2,13 +2,13 @@ package protocol
 
 // UnregisterClientHeader is the header of code 35. Source: UnregisterClientRequestHeader.
 type UnregisterClientHeader struct {
-	ClientID      string
+	ClientID      string // if empty, the client of the connection
 	ProducerGroup string
 	ConsumerGroup string
 }
 
 func (h *UnregisterClientHeader) visit(v *visitor) {
-	v.needText("clientID", &h.ClientID)
+	v.text("clientID", &h.ClientID)
 	v.text("producerGroup", &h.ProducerGroup)
 	v.text("consumerGroup", &h.ConsumerGroup)
 }

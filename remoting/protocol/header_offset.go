@@ -11,8 +11,8 @@ type QueryConsumerOffsetHeader struct {
 }
 
 func (h *QueryConsumerOffsetHeader) visit(v *visitor) {
-	v.needText("consumerGroup", &h.ConsumerGroup)
-	v.needText("topic", &h.Topic)
+	v.text("consumerGroup", &h.ConsumerGroup)
+	v.needName("topic", &h.Topic)
 	v.needInt32("queueId", &h.QueueID)
 	v.bool("setZeroIfNotFound", &h.SetZeroIfNotFound, true)
 }
@@ -29,7 +29,7 @@ type UpdateConsumerOffsetHeader struct {
 
 func (h *UpdateConsumerOffsetHeader) visit(v *visitor) {
 	v.needText("consumerGroup", &h.ConsumerGroup)
-	v.needText("topic", &h.Topic)
+	v.needName("topic", &h.Topic)
 	v.needInt32("queueId", &h.QueueID)
 	v.needInt64("commitOffset", &h.CommitOffset)
 }
@@ -56,7 +56,7 @@ type SearchOffsetHeader struct {
 }
 
 func (h *SearchOffsetHeader) visit(v *visitor) {
-	v.needText("topic", &h.Topic)
+	v.needName("topic", &h.Topic)
 	v.needInt32("queueId", &h.QueueID)
 	v.needInt64("timestamp", &h.Timestamp)
 	v.text("boundaryType", &h.BoundaryType)
@@ -75,7 +75,7 @@ type MaxOffsetHeader struct {
 }
 
 func (h *MaxOffsetHeader) visit(v *visitor) {
-	v.needText("topic", &h.Topic)
+	v.needName("topic", &h.Topic)
 	v.needInt32("queueId", &h.QueueID)
 	v.bool("committed", &h.Committed, true)
 }
@@ -89,7 +89,7 @@ type TopicQueueHeader struct {
 }
 
 func (h *TopicQueueHeader) visit(v *visitor) {
-	v.needText("topic", &h.Topic)
+	v.needName("topic", &h.Topic)
 	v.needInt32("queueId", &h.QueueID)
 }
 func (h *TopicQueueHeader) AppendFields(dst Fields) Fields { return appendFields(h, dst) }

@@ -48,6 +48,15 @@ func (v *visitor) needText(key string, p *string) {
 	}
 }
 
+// needName is a name that has to be there, but may be empty: the request then names something that does not exist.
+func (v *visitor) needName(key string, p *string) {
+	if value, ok := v.in.Get(key); v.writing || !ok || value != "" {
+		v.needText(key, p)
+	} else {
+		*p = ""
+	}
+}
+
 // text is a text that may be absent, which reads as empty.
 func (v *visitor) text(key string, p *string) {
 	switch {

@@ -7,6 +7,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/registrar"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/settings"
+	"github.com/raftmq/raftmq/broker/internal/topics"
 )
 
 // Deps holds what the handlers of this package need from the member.
@@ -19,6 +20,7 @@ type Deps struct {
 	Committer      *Committer
 	FanOuts        *registrar.FanOuts
 	Backlog        *backlog.View
+	Topics         *topics.Creator
 	Workers        *rpc.Workers
 	Auth           *auth.Authorizer
 	Forward        func(*rpc.Request) bool // to the leader; false if no leader is known

@@ -13,6 +13,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/backlog"
 	"github.com/raftmq/raftmq/broker/internal/clients"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/broker/state/light"
 	"github.com/raftmq/raftmq/internal/offset"
@@ -24,8 +25,8 @@ import (
 // Copying and comparing the offsets of consumer groups: 314 CLONE_GROUP_OFFSET, 308 QUERY_CORRECTION_OFFSET.
 //
 // Source: AdminBrokerProcessor, ConsumerOffsetManager. Differences: without a topic, 314 copies the offsets of all
-// topics, where RocketMQ copies none. The destination group must exist, as for a commit. Each offset is committed as if
-// a consumer had sent it, and the response follows when all are applied.
+// topics, where RocketMQ copies none. The destination group must exist, or be created automatically. Each offset is
+// committed as if a consumer had sent it, and the response follows when all are applied.
 
 // cloneHandler serves 314 and 308.
 type cloneHandler struct {
@@ -34,6 +35,7 @@ type cloneHandler struct {
 	committer *Committer
 	gate      *rpc.Gate
 	light     *lightOffsets
+	topics    *topics.Creator
 }
 
 func newCloneHandler(d *Deps) *cloneHandler {
@@ -43,6 +45,7 @@ func newCloneHandler(d *Deps) *cloneHandler {
 		committer: d.Committer,
 		gate:      d.Gate,
 		light:     newLightOffsets(d),
+		topics:    d.Topics,
 	}
 }
 
@@ -50,7 +53,7 @@ func (h *cloneHandler) Rules() []rpc.Rule {
 	return []rpc.Rule{
 		{Code: protocol.CodeCloneGroupOffset, Class: protocol.Admin, Needs: rpc.OnCluster(access.Update),
 			Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: h.clone,
-			Note: "Without a topic, copies the offsets of all topics (RocketMQ copies none). Returns 26 if destGroup does not exist"},
+			Note: "Without a topic, copies the offsets of all topics (RocketMQ copies none). Returns 26 if destGroup does not exist and is not created automatically"},
 		{Code: protocol.CodeQueryCorrectionOffset, Class: protocol.Query, Needs: rpc.OnCluster(access.Get),
 			Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: h.correction},
 	}
@@ -62,9 +65,10 @@ func (h *cloneHandler) clone(r *rpc.Request) error {
 		return err
 	}
 	if h.state.Group(q.To) == nil {
-		return rpc.Refuse(rpc.ErrNoGroup, "%s", protocol.RemarkNoSubscriptionGroup(q.To))
+		return h.topics.CreateGroupForTool(r, q.To)
 	}
-	if q.Topic != "" && h.state.Topic(q.Topic) == nil && !h.light.isLightQueue(q.Topic) {
+	isUnknown := q.Topic != "" && h.state.Topic(q.Topic) == nil && !h.light.isLightQueue(q.Topic)
+	if isUnknown && r.IsFromOwnClient() { // for other tools there is nothing to copy, as in RocketMQ
 		return rpc.Refuse(rpc.ErrNoTopic, "%s", protocol.RemarkNoTopic(q.Topic))
 	}
 	for _, topic := range h.light.Backlog.Topics(q.From) {

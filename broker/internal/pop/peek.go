@@ -88,8 +88,10 @@ func (h *handler) peek(r *rpc.Request) error {
 			InvisibleTime: 1,
 		},
 	}
-	if err := h.validate(req); err != nil {
-		return topics.RefuseMissingGroup(err)
+	if err := h.validate(req); err == topics.ErrGroupMissing {
+		return h.Topics.CreateGroupForTool(r, in.ConsumerGroup)
+	} else if err != nil {
+		return err
 	}
 
 	b := &batch{request: req, messages: r.Messages(h.State), peek: true, remaining: int(in.MaxMsgNums)}
@@ -156,6 +158,10 @@ func (h *handler) pollingInfo(r *rpc.Request) error {
 		return err
 	}
 	g := h.State.Group(header.ConsumerGroup)
+	if g == nil && h.Settings.CreatesGroup(header.ConsumerGroup) && !r.IsFromOwnClient() {
+		r.Succeed((&protocol.PollingInfoResponseHeader{}).AppendFields(nil), nil)
+		return nil
+	}
 	if g == nil {
 		return rpc.Refuse(rpc.ErrNoGroup, "%s", protocol.RemarkNoSubscriptionGroup(header.ConsumerGroup))
 	}

@@ -99,7 +99,7 @@ type draft struct {
 	header protocol.SendMessageHeader
 	intent intent
 	*ingest.Record
-	props    ingest.Properties // the properties of a single message; for a batch only HasInstructions
+	props    ingest.Properties // the properties of a single message; for a batch only HasInstructions and UniqueKey
 	hasIDs   bool              // for an idempotent send: the client gave each message an id
 	sameCall bool              // for an idempotent send: the key includes a send id, so only attempts of one call share it
 	isReply  bool              // the message is a reply to another client's request, and may have an empty body
@@ -174,7 +174,7 @@ type sendCompletion struct {
 	count        int // of messages
 	host         netip.AddrPort
 	queue        int32
-	uniqueKey    string         // UNIQ_KEY of a single message
+	uniqueKey    string         // UNIQ_KEY of the header
 	traffic      *stats.Counter // the topic's incoming traffic
 	counts       sendCounts
 	sendKey      state.SendKey

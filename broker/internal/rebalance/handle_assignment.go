@@ -35,6 +35,7 @@ type assignments struct {
 	brokerName     string
 	nameServers    func() []string
 	catalog        *catalog.Catalog
+	topics         *topics.Creator
 	callNameServer func(addr string, req *remoting.Command, timeout time.Duration, done func(*remoting.Command, error))
 }
 
@@ -46,6 +47,7 @@ func newAssignments(d *Deps) *assignments {
 		nameServers:    d.Settings.NameServers,
 		callNameServer: d.NameServers.Go,
 		catalog:        d.Catalog,
+		topics:         d.Topics,
 	}
 }
 
@@ -83,10 +85,10 @@ func (a *assignments) setMode(r *rpc.Request) error {
 		return rpc.Refuse(rpc.ErrNoPermission, "retry topic is not allowed to set mode")
 	case a.State.Topic(q.Topic) == nil && msginfo.CheckLightName(q.Topic) != nil && len(cluster.Holders(q.Topic)) == 0:
 		return rpc.Refuse(rpc.ErrNoTopic, "topic[%s] not exist", q.Topic)
-	case a.State.Group(q.ConsumerGroup) == nil && !cluster.IsSubscribed(q.ConsumerGroup, q.Topic):
-		return rpc.Refuse(rpc.ErrNoGroup, "subscription group does not exist")
 	case q.Mode != protocol.ModePull && q.Mode != protocol.ModePop:
 		return rpc.Refuse(rpc.ErrBadParameter, "the mode %q is neither %s nor %s", rpc.Truncate(q.Mode), protocol.ModePull, protocol.ModePop)
+	case a.State.Group(q.ConsumerGroup) == nil && !cluster.IsSubscribed(q.ConsumerGroup, q.Topic):
+		return a.topics.CreateGroupForTool(r, q.ConsumerGroup)
 	}
 	mode := map[string]string{modeKey(q.Topic, q.ConsumerGroup): fmt.Sprintf("%s %d", q.Mode, q.ShareQueues)}
 	return a.catalog.Submit(r, catalog.Change{Settings: mode, Reserved: true})

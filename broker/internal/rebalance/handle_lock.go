@@ -1,6 +1,7 @@
 package rebalance
 
 import (
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -93,7 +94,8 @@ func (h *Locks) lock(r *rpc.Request) error {
 
 func (h *Locks) unlock(r *rpc.Request) error {
 	q, asked, err := h.decode(r)
-	if err != nil {
+	namesNoHolder := errors.Is(err, rpc.ErrBadParameter) && (q.ConsumerGroup == "" || q.ClientID == "")
+	if err != nil && !namesNoHolder {
 		return err
 	}
 	if len(asked) == 0 {
