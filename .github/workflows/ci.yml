@@ -30,6 +30,7 @@ jobs:
           - clients commands console s3 released-manual
           - clients remoting grpc failover
           - clients applications
+          - differences client-versions
           - cluster upgrade
           - cross release vulnerabilities
     uses: ./.github/workflows/make.yml

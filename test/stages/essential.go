@@ -55,6 +55,8 @@ var furtherStages = []struct {
 	{"upgrade", []string{"broker/state", "raftlog", "consumequeue", "test/upgrade"}},
 	{"failover", []string{"raftlog", "namesrv", "broker/internal/dispatch", "broker/internal/registrar", "scripts/measure"}},
 	{"applications", []string{"proxy", "broker/internal/pop", "broker/internal/lease", "test/compat/v5"}},
+	{"differences", []string{"remoting", "namesrv", "broker", "test/differences"}},
+	{"client-versions", []string{"remoting", "namesrv", "broker/internal/produce", "broker/internal/pull", "test/clientversions"}},
 	{"s3", []string{"internal/objectstore", "test/s3"}},
 	{"console", []string{"console", "test/console"}},
 	{"sim", []string{"raftlog", "broker", "consumequeue", "proxy", "test/sim", "test/history"}},

@@ -159,10 +159,15 @@ func checks(campaign bool) []phase {
 		{name: "sim", script: lessGC + pick("HISTORIES=33 CUTS=144 SUCCESSIONS=10 GRPC=2 TIER=2 RACE=1 ", "") + "scripts/sim.sh"},
 		{name: "release", script: pick("", "DESKTOP='darwin/amd64 darwin/arm64 windows/amd64' ") + "scripts/packages.sh"},
 	}}
+	// These stages start many Java processes, whose timeouts leave no room for other work.
+	compatibility := phase{lanes: 1, stages: []stage{
+		{name: "differences", tests: &goTest{flags: "-timeout 20m", packages: "./test/differences", args: "-rocketmq"}},
+		{name: "client-versions", tests: &goTest{flags: "-timeout 40m", packages: "./test/clientversions", args: "-table"}},
+	}}
 	// The pages run dev clusters with default timeouts, and expect that no election interferes.
 	manual := phase{lanes: 1, stages: []stage{{name: "released-manual", script: "scripts/released-manual.sh"}}, background: []stage{
 		{name: "vulnerabilities", script: lessGC + "scripts/vulncheck.sh" + pick("", " latest")},
 		{name: "sweeps", script: "scripts/sweeps.sh " + pick("12", "30")},
 	}}
-	return []phase{lint(campaign), busy, realTime, manual}
+	return []phase{lint(campaign), busy, realTime, compatibility, manual}
 }
