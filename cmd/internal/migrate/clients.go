@@ -93,8 +93,8 @@ const firstJavaWithLogin = 293
 
 // The tested libraries of docs/clients.md. Only Java's report their real version.
 var (
-	testedJava   = []string{"4.4.", "4.7.", "4.9.", "5.5."}
-	testedOthers = map[string]string{"GO": "Go 2.1.2", "CPP": "C++ 2.1.0"}
+	testedJava   = []string{"4.", "5.0.", "5.1.", "5.2.", "5.3.", "5.4.", "5.5."}
+	testedOthers = map[string]string{"GO": "Go 2.0.0 to 2.1.2", "CPP": "C++ 2.1.0"}
 )
 
 const keepPlainClients = "a secure cluster must keep tls.plain_clients"
@@ -113,7 +113,7 @@ func (a application) concerns() (all []string) {
 	case a.Language != "JAVA":
 		all = append(all, "libraries in "+a.Language+" are not tested")
 	case a.Version < firstJavaWithLogin:
-		all = append(all, "it reports a Java version before 4.4: those cannot log in, and only 3.5.8 is tested")
+		all = append(all, "it reports a Java version before 4.4: those cannot log in, and of 3.x only 3.5.8 is tested")
 	case !slices.ContainsFunc(testedJava, func(line string) bool { return strings.HasPrefix(version, line) }):
 		all = append(all, "Java "+version+" is not tested")
 	}

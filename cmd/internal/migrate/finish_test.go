@@ -14,9 +14,9 @@ func TestConcernsOfClients(t *testing.T) {
 	for want, a := range map[string]application{
 		"^$":                                        {Connection: protocol.Connection{Language: "JAVA", Version: 409}},
 		"^its clients are not listed.*moved$":       {group: proxyGroup, consumes: true, broadcasts: true},
-		"^Java 4.5.2 is not tested$":                {Connection: protocol.Connection{Language: "JAVA", Version: 317}},
+		"^Java 5.6.0 is not tested$":                {Connection: protocol.Connection{Language: "JAVA", Version: 533}},
 		"cannot log in.*no TLS.*any fail-over":      {Connection: protocol.Connection{Language: "JAVA", Version: 273}, consumes: true},
-		"Go 2.1.2.*no TLS.*any fail-over":           {Connection: protocol.Connection{Language: "GO", Version: 317}, consumes: true},
+		"to 2.1.2.*no TLS.*any fail-over":           {Connection: protocol.Connection{Language: "GO", Version: 317}, consumes: true},
 		"2.1.0 is.*no TLS.*any fail-over":           {Connection: protocol.Connection{Language: "CPP"}, consumes: true},
 		"PHP are not tested.*floating.*own offsets": {Connection: protocol.Connection{Language: "PHP"}, consumes: true, broadcasts: true},
 	} {
