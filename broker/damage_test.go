@@ -48,8 +48,8 @@ func (g *testGroup) rotAt(i int, pos offset.Physical) {
 	}
 }
 
-// TestRL6_BadRecordGoesToNobody: a follower sends its reader to the leader, a leader answers an error and hands over; both leave, and
-// the message is delivered whole by those that have it.
+// TestRL6_BadRecordGoesToNobody: if nobody has a copy, a follower sends its reader to the leader, and a leader answers an error and hands
+// over; both leave.
 func TestRL6_BadRecordGoesToNobody(t *testing.T) {
 	for _, leads := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -65,7 +65,9 @@ func TestRL6_BadRecordGoesToNobody(t *testing.T) {
 			g.drain(leader, "T", 0)
 			g.alike()
 			g.pass(5 * time.Second) // nobody keeps what was read
-			g.rot(victim, "T", 7)
+			for i := range g.members {
+				g.rot(i, "T", 7)
+			}
 			resp, all := g.pulled(victim, pullFields("drain", "T", 0, 7))
 			switch {
 			case len(all) > 0:
@@ -86,11 +88,63 @@ func TestRL6_BadRecordGoesToNobody(t *testing.T) {
 				t.Fatal("the damaged member leads")
 			}
 			g.send(now, "T", 0, "", "after", protocol.Success)
+			g.rot(now, "T", 7) // back
 			if all := g.drain(now, "T", 0); len(all) != 51 || !strings.HasPrefix(string(all[7].Body), "message 07 ") {
 				t.Errorf("%d messages from the new leader", len(all))
 			}
 		})
 	}
+}
+
+func TestDamageOnAllMembersNeedsNoOperator(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newTestGroup(t, 3, func(o *Options) { o.Raft.TailCacheBytes, o.Raft.SegmentBytes = 1, 16<<10 })
+		leader := g.leader()
+		body := func(i int) string { return fmt.Sprintf("message %02d %s", i, strings.Repeat("x", 200)) }
+		for i := range 90 {
+			g.send(leader, "T", 0, "", body(i), protocol.Success)
+		}
+		g.drain(leader, "T", 0)
+		g.alike()
+		g.pass(5 * time.Second) // nobody keeps what was read
+
+		for i := range g.members {
+			for _, at := range []int{7 + i, 30 + i, 30 + (i+1)%3, 60 + 10*i} {
+				g.rot(i, "T", offset.Queue(at))
+			}
+		}
+		for i := range g.members {
+			for at := 0; at < 90; {
+				resp, all := g.pulled(i, pullFields("drain", "T", 0, int64(at)))
+				if len(all) == 0 {
+					t.Fatalf("member %d at offset %d: %d %s", i, at, resp.Code, resp.Remark)
+				}
+				for _, m := range all {
+					if string(m.Body) != body(at) {
+						t.Fatalf("member %d at offset %d: %q", i, at, m.Body)
+					}
+					at++
+				}
+			}
+		}
+
+		g.pass(5 * time.Second)
+		g.alike()
+		repairs := map[string]int{}
+		for _, e := range g.members[leader].broker.State().Events(0) {
+			if e.Kind == EventRepaired {
+				repairs[e.Node]++
+			}
+		}
+		for _, m := range g.members {
+			if counted := m.broker.member.Load().events.Repairs(); repairs[m.name] < 3 || int(counted) != repairs[m.name] {
+				t.Errorf("%s has %d events of repairs, and counts %d", m.name, repairs[m.name], counted)
+			}
+		}
+		if g.leader() != leader {
+			t.Error("the leader has changed")
+		}
+	})
 }
 
 // TestADamagedMessageOfAGroupOfOne: nobody has a copy. Consumers stop before the message, and an administrator can have them go on behind it.

@@ -40,8 +40,8 @@ const (
 	EventDiskFree = events.DiskFree
 	// EventDamaged means that the member found corruption in its files. Fields: "led", and "text" with the details.
 	EventDamaged = events.Damaged
-	// EventRepaired means that the member repaired corrupt data with a copy from the member named in "from". "text" has
-	// the details.
+	// EventRepaired means that the member repaired corrupt data with a copy from the member named in "from", or from its
+	// own log if that is empty. "text" has the details.
 	EventRepaired = events.Repaired
 	// EventAdded means that the member named in "member" joined the broker group as a non-voter.
 	EventAdded = events.Added

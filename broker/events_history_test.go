@@ -75,7 +75,9 @@ func TestDamageIsToldByWhoLeaves(t *testing.T) {
 			if !leads {
 				victim = (victim + 1) % 3
 			}
-			g.rot(victim, "T", 7)
+			for i := range g.members { // nobody has a copy
+				g.rot(i, "T", 7)
+			}
 			g.pulled(victim, pullFields("drain", "T", 0, 7))
 			<-g.members[victim].done
 			g.members[victim].cancel = nil

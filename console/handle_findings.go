@@ -224,6 +224,7 @@ func (h *findingsHandler) checkGroup(m inspectable, r *http.Request, limits heal
 		return found
 	}
 	found = append(found, checkUnread(group, m.Inspector().HiddenMessages(), st.Events(0), now)...)
+	found = append(found, checkRepairs(group, st.Events(0), now)...)
 	if backup := st.LastEvent(broker.EventBackup); backup != nil {
 		found = append(found, limits.CheckBackup(group, time.UnixMilli(backup.Time), now)...)
 		found = append(found, limits.CheckFileBackup(group, broker.LastFileBackup(st), time.UnixMilli(backup.Time), now)...)

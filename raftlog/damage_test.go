@@ -33,6 +33,15 @@ func (c *testCluster) rot(tn *testNode, index offset.Index) offset.Index {
 	return index
 }
 
+// rotEverywhere is rot on all members, so that nobody has a copy.
+func (c *testCluster) rotEverywhere(index offset.Index) offset.Index {
+	c.t.Helper()
+	for _, tn := range c.nodes {
+		c.rot(tn, index)
+	}
+	return index
+}
+
 // flipAt flips the bit of a position in the log of a member that may be stopped.
 func (c *testCluster) flipAt(fsys *vfs.Mem, pos offset.Physical) {
 	c.t.Helper()
@@ -72,13 +81,13 @@ func (c *testCluster) quarantined(tn *testNode, limit time.Duration, reason stri
 	}
 }
 
-// TestRL6_DamagedFollowerLeaves: the bytes are refused, and the group goes on without the member.
+// TestRL6_DamagedFollowerLeaves: without a copy, the bytes are refused, and the group goes on without the member.
 func TestRL6_DamagedFollowerLeaves(t *testing.T) {
 	bubbleOf(t, uncached, func(t *testing.T, c *testCluster) {
 		want := c.sendTexts("a", 100)
 		c.converged(5 * time.Second)
 		f := c.followers()[0]
-		bad := c.rot(f, 10)
+		bad := c.rotEverywhere(10)
 		if _, err := f.node.store.log.Entry(bad); !errors.Is(err, commitlog.ErrCorrupt) {
 			t.Fatalf("a bad entry: %v", err)
 		}
@@ -97,7 +106,7 @@ func TestRL6_DamagedLeaderHandsOver(t *testing.T) {
 		want := c.sendTexts("a", 100)
 		c.converged(5 * time.Second)
 		old := c.leader()
-		bad := c.rot(old, 10)
+		bad := c.rotEverywhere(10)
 		if _, err := old.node.store.log.Entry(bad); err == nil {
 			t.Fatal("a bad entry was read")
 		}
@@ -142,8 +151,9 @@ func TestRL6_DamagedMemberStaysWhileItIsNeeded(t *testing.T) {
 		want := c.sendTexts("a", 100)
 		c.converged(5 * time.Second)
 		dead, damaged := c.followers()[0], c.leader()
+		bad := c.rotEverywhere(10)
 		c.kill(dead.name)
-		if _, err := damaged.node.store.log.Entry(c.rot(damaged, 10)); err == nil {
+		if _, err := damaged.node.store.log.Entry(bad); err == nil {
 			t.Fatal("a bad entry was read")
 		}
 		c.pass(10 * time.Second)
@@ -166,8 +176,9 @@ func TestRL7_ScrubFindsDamage(t *testing.T) {
 		c.converged(5 * time.Second)
 		f := c.followers()[0]
 		c.rot(f, 10)
-		c.quarantined(f, 2*time.Minute, "damaged at position")
-		if s := c.leader().node.Status().Scrub; s.Passes != 1 || s.Bytes < 2<<10 || s.LastPass.IsZero() {
+		c.pass(2 * time.Minute)
+		c.wantKept(f, 1)
+		if s := f.node.Status().Scrub; s.Passes != 1 || s.Bytes < 2<<10 || s.LastPass.IsZero() {
 			t.Errorf("after a pass: %+v", s)
 		}
 	})

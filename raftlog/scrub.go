@@ -3,7 +3,6 @@ package raftlog
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 	"path"
 	"sync"
 	"time"
@@ -64,7 +63,7 @@ func (s *scrubber) passed() {
 	s.mu.Unlock()
 }
 
-// run reads the log until ctx ends or damage is found, which the log reports.
+// run reads the log until ctx ends. The log reports damage; if that is not repaired at once, it ends the pass.
 func (s *scrubber) run(ctx context.Context, log *commitlog.Log) {
 	rate := s.look().Rate
 	if rate <= 0 {
@@ -81,7 +80,7 @@ func (s *scrubber) run(ctx context.Context, log *commitlog.Log) {
 		switch err := s.pass(ctx, log, rate); {
 		case err == nil:
 			s.passed()
-		case ctx.Err() != nil, errors.Is(err, commitlog.ErrCorrupt):
+		case ctx.Err() != nil:
 			return
 		}
 	}

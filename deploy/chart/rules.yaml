@@ -82,6 +82,14 @@ groups:
         annotations:
           description: This is normal just after a start. Request /readyz?verbose on its admin port to see what it is waiting for.
           summary: '{{ $labels.node }} is running but not serving clients'
+      - alert: RaftmqDamageRepaired
+        expr: increase(raftmq_damage_repairs_total[60m]) > 0
+        for: 0s
+        labels:
+          severity: warning
+        annotations:
+          description: Nothing was lost. Check the disk of {{ $labels.node }}, and replace it if this happens again. raftmq events names the files.
+          summary: '{{ $labels.node }} has repaired corrupt data'
       - alert: RaftmqClientsRefused
         expr: increase(raftmq_refused_clients_total[5m]) > 0
         for: 0s

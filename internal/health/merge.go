@@ -9,7 +9,7 @@ import (
 
 // perNode are the rules about a node whose texts also fit several of its broker groups.
 var perNode = []*Rule{DiskFull, NodeDown, MemberCutOff, AdminUnreachable, SlowDisk, WrongClock, DiskLow, DiskFilling, DiskAtLimit,
-	RetentionTooLong, OlderRelease, CredentialsDiffer, ClientsRefused}
+	RetentionTooLong, OlderRelease, CredentialsDiffer, ClientsRefused, DamageRepaired}
 
 // aboutMessages are the other rules without a consumer group whose texts fit several broker groups.
 var aboutMessages = []*Rule{LogHeldByTopic, UnreadHidden, UnreadGivenUp}

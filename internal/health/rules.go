@@ -56,6 +56,8 @@ const (
 	RefusalWindow = 5 * time.Minute
 	// LossWindow is how long the loss of unread messages causes a finding.
 	LossWindow = time.Hour
+	// RepairWindow is how long a repair of corrupt data causes a finding.
+	RepairWindow = time.Hour
 	// CertificateNotice is how long before its expiry a certificate causes a finding.
 	CertificateNotice = 30 * 24 * time.Hour
 )
@@ -122,6 +124,9 @@ var (
 		"The disk of {node} is full, so it refuses sends. Consumers can still read.", freeDisk)
 	LogDamaged = rule("log_damaged", Critical, "RaftmqLogDamaged",
 		"The log of {node} is corrupt. {group} continues with one replica fewer.", "Check the disk, then rebuild the member with raftmq raft rejoin {node}.")
+	DamageRepaired = rule("damage_repaired", Warning, "RaftmqDamageRepaired",
+		"{node} has repaired corrupt data of {group} within the last hour. Nothing was lost.",
+		"Check the disk of {node}, and replace it if this happens again. raftmq events names the files.")
 	MemberFailed = rule("member_failed", Critical, "RaftmqMemberFailed",
 		"The member of {group} on {node} has stopped. The node continues with its other broker groups.",
 		"If its data is damaged, rebuild it with raftmq raft rejoin {node} --group {group}. Otherwise remove the cause; the node restarts the member by itself.")

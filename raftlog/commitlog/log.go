@@ -45,7 +45,10 @@ type Log struct {
 	// preparing is held while a spare is made or shrunk. A writer waits for that spare, which may have taken the last free space.
 	preparing ioLock
 
-	// Order of locks: writing, housekeeping, syncing or preparing, side.mu, mu. Only mu is never held over I/O.
+	// repairing is held while a repair writes over damaged records.
+	repairing ioLock
+
+	// Order of locks: writing, housekeeping, syncing or preparing, repairing, side.mu, mu. Only mu is never held over I/O.
 	mu sync.RWMutex
 	// segments, oldest first. The last one is appended to; there always is one.
 	segments []*segment
@@ -56,7 +59,7 @@ type Log struct {
 	first, flushed, next place
 	committed            offset.Index
 	cache                tailCache
-	// removals counts truncations and resets, so that a read can tell that its bytes were taken away under it.
+	// removals counts truncations, resets and repairs, so that a read can tell that its bytes were changed under it.
 	removals uint64
 	setAside []string // what is to be removed: reset-* directories, after the first append, and files before the log that a full file system has not let go
 	failure  error

@@ -57,7 +57,7 @@ type Options struct {
 	// ReserveBytes is the free disk space below which HasSpace reports false. Default 256 MiB.
 	ReserveBytes int64
 	// OnDamage is called, on the goroutine of the reader, when a record that was read or scrubbed is bad on disk, also when it is read
-	// once more. It must not block for long. Optional.
+	// once more. It must not block for long. If a Repair finishes meanwhile, the read is repeated. Optional.
 	OnDamage func(*DamageError)
 	Logger   hclog.Logger
 	// MustExist says that the log has been opened before. If its files are gone, Open returns a *DamageError instead of

@@ -40,7 +40,7 @@ func (l *Log) readInto(f found, b []byte) ([]byte, error) {
 	return nil, &DamageError{File: f.seg.name, Position: f.at.position, Reason: "cannot be read: " + err.Error(), Cause: err}
 }
 
-// retry runs read with what find finds, again if a truncation took the bytes away meanwhile.
+// retry runs read with what find finds, again if a truncation or a repair has changed the bytes meanwhile.
 func retry[T any](l *Log, find func() (found, error), read func(found) (T, error)) (T, error) {
 	for {
 		f, err := find()
@@ -56,6 +56,9 @@ func retry[T any](l *Log, find func() (found, error), read func(found) (T, error
 		}
 		if !l.removedSince(f.removals) {
 			l.suspect(err)
+			l.awaitRepair()
+		}
+		if !l.removedSince(f.removals) {
 			return result, err
 		}
 	}

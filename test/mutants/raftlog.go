@@ -86,6 +86,26 @@ var raftlogMutants = []mutant{
 		pkg: commitlogTests, test: "TestFlippedBits|TestDamage|TestCrash",
 	},
 	{
+		name: "repair-trusts-any-log", what: "a damaged record is replaced by a copy whose term nothing proves",
+		file: "raftlog/commitlog/repair.go", is: "if !bytes.Equal(witness, r.witness) {", becomes: "if false && !bytes.Equal(witness, r.witness) {",
+		pkg: commitlogTests, test: "TestAWrongCopyIsNeverAccepted",
+	},
+	{
+		name: "repair-takes-damaged-copy", what: "a damaged record is replaced by a copy whose checksums are wrong",
+		file: "raftlog/commitlog/repair.go", is: "r.log.checkRecord(here, record); err != nil {", becomes: "r.log.checkRecord(here, record); false {",
+		pkg: commitlogTests, test: "TestAWrongCopyIsNeverAccepted",
+	},
+	{
+		name: "repair-takes-other-data", what: "a damaged record is replaced by another record of the same term and size",
+		file: "raftlog/commitlog/repair.go", is: "if lost == nil && !bytes.Equal(", becomes: "if false && lost == nil && !bytes.Equal(",
+		pkg: commitlogTests, test: "TestAWrongCopyIsNeverAccepted",
+	},
+	{
+		name: "repair-not-synced", what: "a repaired record is damaged again after a power cut",
+		file: "raftlog/commitlog/repair.go", is: "err := l.syncLocked(f.seg); err", becomes: "err := l.Err(); err",
+		pkg: commitlogTests, test: "TestACrashOrAFailureDuringARepairDamagesNothingElse",
+	},
+	{
 		name: "truncate-in-memory", what: "a truncation does not reach the disk",
 		file: "raftlog/commitlog/truncate.go", is: "err = l.calls.watch(func() error { return truncateFiles(l.fs, l.opts.Dir, target.position) })",
 		becomes: "err = nil",

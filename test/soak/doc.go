@@ -3,14 +3,15 @@
 //
 // # What it is not
 //
-// It is no benchmark: it reports waits, but fails only on one that exceeds -patience. It reads no stored message, and
-// damages no file; package test/cluster does both. A seed repeats the faults, but not their timing.
+// It is no benchmark: it reports waits, but fails only on one that exceeds -patience. It reads no stored message;
+// package test/cluster does. A seed repeats the faults, but not their timing.
 //
 // # Flow
 //
 //	soak_test.go      the flags, the schedule and the verdict
 //	site_test.go      the machines (test/cluster), their processes (test/harness) and the operator's commands
 //	steps_test.go     the faults and operations
+//	flip_test.go      the step that damages files
 //	clients_test.go   the drivers of the stock clients (test/compat), and their load
 //	gauges_test.go    reads the processes' metrics and the disks
 //	streams.go        the kinds of messages

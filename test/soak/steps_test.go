@@ -34,6 +34,7 @@ var (
 		{"wipe", (*run).wipe},
 		{"rolling-restart", (*run).rollingRestart},
 		{"replace", (*run).replace},
+		{"flip-bits", (*run).flipBits},
 	}
 
 	// sparing are the steps that all processes survive.

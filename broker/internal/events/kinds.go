@@ -70,6 +70,16 @@ func (rec *Recorder) RecordObjectDamage(object string, why error) {
 	}
 }
 
+// RecordRepair records and counts a repair of damaged data with a copy from another member, or with an empty from, out
+// of this member's own log. It does not block.
+func (rec *Recorder) RecordRepair(damage, from string) {
+	rec.repairs.Add(1)
+	rec.Record(Repaired, "text", damage, "from", from)
+}
+
+// Repairs returns how often RecordRepair was called.
+func (rec *Recorder) Repairs() int64 { return rec.repairs.Load() }
+
 // RecordNotice records a notice from this member's Raft log as an event. For damage it also calls Flush, and so may
 // block briefly.
 func (rec *Recorder) RecordNotice(n raftlog.Notice) {
@@ -87,7 +97,7 @@ func (rec *Recorder) RecordNotice(n raftlog.Notice) {
 		rec.Record(Damaged, "text", n.Text, "led", rec.LeaderTerm())
 		rec.Flush() // the member is about to shut down
 	case raftlog.NoticeRepaired:
-		rec.Record(Repaired, "text", n.Text, "from", n.Member.Name())
+		rec.RecordRepair(n.Text, n.Member.Name())
 	case raftlog.NoticeAdded, raftlog.NoticePromoted, raftlog.NoticeDemoted, raftlog.NoticeRemoved:
 		rec.Record("member_"+string(n.Kind), "member", n.Member.Name())
 	}

@@ -43,6 +43,7 @@ type Sources struct {
 	Skips       func(group string) []protocol.Skips // the recent ones
 
 	SetAside   func() int64 // see raftlog.Node.SetAsideBytes
+	Repairs    func() int64 // of damaged data
 	Mismatched func() int   // the servers outside the broker group that refuse this member's credentials
 }
 
@@ -200,6 +201,7 @@ func (c *collector) collectStatus(out output) {
 		metricRaftLag:     float64(max(s.LeaderCommit, s.AppliedIndex) - s.AppliedIndex),
 		metricLogBytes:    float64(s.NextPosition - s.FirstPosition),
 		metricDamaged:     boolValue(s.Damage != ""),
+		metricRepairs:     float64(c.sources.Repairs()),
 		metricScrubbedAt:  unixSeconds(s.Scrub.LastPass),
 		metricBackupAt:    unixSeconds(c.sources.LastBackup()),
 		metricFileAt:      unixSeconds(c.sources.LastFile()),

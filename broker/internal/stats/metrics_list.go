@@ -29,6 +29,7 @@ var (
 	metricRaftLag     = gauge("raftmq_raft_lag_entries", "Entries that the leader has committed and this member has not applied.")
 	metricLogBytes    = gauge("raftmq_log_bytes", "Bytes of retained log.")
 	metricDamaged     = gauge("raftmq_log_damaged", "1 if a corrupt record was found in this member's log. See the process log and raftmq cluster status.")
+	metricRepairs     = counter("raftmq_damage_repairs_total", "Repairs of corrupt records, snapshots and consume queue blocks of this member.")
 	metricScrubbed    = counter("raftmq_log_scrubbed_bytes_total", "Bytes of sealed segments that were read and verified in the background.")
 	metricScrubPasses = counter("raftmq_log_scrub_passes_total", "Completed background verification passes over all sealed segments.")
 	metricScrubbedAt  = gauge("raftmq_log_scrubbed_timestamp_seconds",

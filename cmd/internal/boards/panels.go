@@ -113,6 +113,7 @@ var dashboardRows = []row{
 		lines("Fsync latency, p99", "raftmq_fsync_seconds"),
 		lines("Oldest pending storage call", "raftmq_storage_stalled_seconds"),
 		lines("Corrupt logs", "raftmq_log_damaged"),
+		lines("Repairs of corrupt data", "raftmq_damage_repairs_total"),
 		lines("Failed members", "raftmq_member_failed"),
 		lines("Verified in the background", "raftmq_log_scrubbed_bytes_total"),
 		lines("Verification passes", "raftmq_log_scrub_passes_total"),

@@ -59,6 +59,7 @@ var healthy = map[string]string{
 	`raftmq_raft_refused_members{` + ofMember + `}`:               "0+0x180",
 	`raftmq_floating_stand_in{` + ofAddress + `}`:                 "0+0x177 1+0x3", // a restart
 	`raftmq_floating_holders{` + ofAddress + `}`:                  "1+0x180",
+	`raftmq_damage_repairs_total{` + ofMember + `}`:               "2+0x180",
 	`raftmq_log_damaged{` + ofMember + `}`:                        "0+0x180",
 	`raftmq_member_failed{` + ofMember + `}`:                      "0+0x180",
 	`raftmq_catalog_sync_failing_seconds{` + ofMember + `}`:       "0+0x180",
@@ -95,6 +96,7 @@ var healthy = map[string]string{
 var troubles = map[string]struct{ series, values, labels string }{
 	"RaftmqNoLeader":       {`raftmq_raft_state{` + ofMember + `,state="leader"}`, "1+0x170 0+0x10", ofGroup},
 	"RaftmqDiskFull":       {`raftmq_disk_full{` + ofMember + `}`, "0+0x170 1+0x10", ofMember},
+	"RaftmqDamageRepaired": {`raftmq_damage_repairs_total{` + ofMember + `}`, "2+0x175 3+0x5", ofMember},
 	"RaftmqLogDamaged":     {`raftmq_log_damaged{` + ofMember + `}`, "0+0x170 1+0x10", ofMember},
 	"RaftmqMemberFailed":   {`raftmq_member_failed{` + ofMember + `}`, "0+0x170 1+0x10", ofMember},
 	"RaftmqStorageStalled": {`raftmq_storage_stalled_seconds{` + ofMember + `}`, "0+0x170 0+60x10", ofMember},

@@ -47,6 +47,9 @@ func Describe(e *state.Event) string {
 	case broker.EventAddressReturned:
 		return e.Node + " took its floating address " + f["address"] + " back"
 	case broker.EventRepaired:
+		if f["from"] == "" {
+			return e.Node + " repaired a file from its log: " + f["text"]
+		}
 		return e.Node + " repaired a file with a copy from " + f["from"] + ": " + f["text"]
 	case broker.EventRepairing:
 		return "the member of " + f["group"] + " on " + f["member"] + " is empty or missing, and is being repaired"

@@ -14,8 +14,8 @@
 //
 // A Transport (transport.go, pipeline.go, rest.go) is how raft calls the peers. window.go sizes the requests to one
 // that is behind. accept.go, serve.go, submit.go and vote.go bring their requests to raft. image.go moves images,
-// probe.go founds groups, process.go finds out whether a process has died. A Peer (peer.go) is what is known of another
-// member.
+// record.go copies of records, probe.go founds groups, process.go finds out whether a process has died. A Peer
+// (peer.go) is what is known of another member.
 //
 // The member answers through Member, a raft instance through Raft.
 //

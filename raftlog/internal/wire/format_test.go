@@ -16,6 +16,7 @@ func TestTheCodesOfThePageAreThoseOfTheCode(t *testing.T) {
 		"install answer": frameInstallAnswer, "chunk": frameChunk, "probe": frameProbe, "probe answer": frameProbeAnswer,
 		"assign": frameAssign, "assign answer": frameAssignAnswer,
 		"want": frameWant, "room": frameRoom, "room answer": frameRoomAnswer, "call back": frameCallBack,
+		"want record": frameWantRecord, "record": frameRecord,
 	}
 	rows := formatpage.Rows(t, page, "Frames")[1:]
 	if len(rows) != len(kinds) {

@@ -42,6 +42,8 @@ const (
 	frameRoom
 	frameRoomAnswer
 	frameCallBack
+	frameWantRecord
+	frameRecord
 )
 
 const (

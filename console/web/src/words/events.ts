@@ -27,7 +27,7 @@ export function eventInChinese(e: Event): string {
     object_damaged: `${e.node} 无法读取归档对象 ${f.object}：${f.text}`,
     address_taken: `${e.node} 接管了 ${f.owner} 的浮动地址 ${f.address}`,
     address_returned: `${e.node} 收回了自己的浮动地址 ${f.address}`,
-    repaired: `${e.node} 用 ${f.from} 的副本修复了文件：${f.text}`,
+    repaired: f.from ? `${e.node} 用 ${f.from} 的副本修复了文件：${f.text}` : `${e.node} 根据自己的日志修复了文件：${f.text}`,
     member_added: `${f.member} 已加入，暂无投票权`,
     member_repair: `${f.group} 在 ${f.member} 上的成员为空或缺失，正在修复`,
     member_promoted: `${f.member} 获得投票权`,

@@ -12,6 +12,7 @@ export const findingsInChinese: Record<string, [summary: string, action: string]
   split_group: ["{node} 是 {group} 另一份独立副本的 Leader，与 {leader} 所在的副本互不相通。", "请停止独立副本的节点，然后对每个节点运行 raftmq raft rejoin。只存在于该副本的消息会丢失，除非从该命令移走的目录中抢救出来。"],
   disk_full: ["{node} 的磁盘已满，发送会被拒绝。消费不受影响。", freeDisk],
   member_failed: ["{group} 在 {node} 上的成员已停止，该节点的其他 Broker 组仍在运行。", "如果数据已损坏，请用 raftmq raft rejoin {node} --group {group} 重建该成员。否则请排除故障原因，节点会自动重启该成员。"],
+  damage_repaired: ["最近一小时内，{node} 修复了 {group} 的损坏数据，没有丢失任何内容。", "请检查 {node} 的磁盘；如果再次发生，请更换磁盘。raftmq events 会列出涉及的文件。"],
   log_damaged: ["{node} 的日志已损坏，{group} 少了一个副本。", "请检查磁盘，然后用 raftmq raft rejoin {node} 重建该成员。"],
   storage_stalled: ["{node} 的磁盘无响应。", "请检查磁盘和内核日志。如果 {node} 是 Leader，{group} 会自动进行故障转移。"],
   node_down: ["{node} 已宕机。再有一个节点故障，{group} 将无法写入。", startNode],
