@@ -38,7 +38,8 @@ func rows() (all []row) {
 	// 2.1.1 is the last release that cannot read quoted broker ids.
 	add(row{library: "rocketmq-client-go/v2", install: goRemoting}, "2.0.0", "2.1.1", "2.1.2")
 
-	add(row{library: "rocketmq", install: pythonRemoting, noBatch: true}, "0.1.1", "0.2.3", "0.3.15")
+	// Releases 0.1 and 0.2 crash in today's libstdc++ while they build their first send.
+	add(row{library: "rocketmq", install: pythonRemoting, noBatch: true}, "0.3.15")
 	add(row{library: "rocketmq", install: pythonRemoting}, "0.4.4")
 	add(row{library: "rocketmq-client-python", install: pythonOnCpp, noBatch: true}, "2.0.0")
 	add(row{library: "ali-ons", install: aliONS, noBatch: true}, "3.5.0", "3.7.0", "3.12.0")
