@@ -33,11 +33,11 @@ type Check struct {
 
 // Need is one reason to keep a cluster running.
 type Need struct {
-	// Kind is client, not_copied, arrived, unread, dead_letters, unknown, or a kind of [Waiting].
+	// Kind is client, not_copied, removed, arrived, unread, no_offset, dead_letters, unknown, or a kind of [Waiting].
 	Kind    string `json:"kind"`
 	Count   int64  `json:"count,omitempty"` // the number of messages
 	Text    string `json:"text"`
-	Ignored bool   `json:"ignored,omitempty"` // because of an option
+	Ignored bool   `json:"ignored,omitempty"` // because of an option, or because keeping the cluster would not help
 }
 
 const (
@@ -45,6 +45,8 @@ const (
 	needCopy    = "not_copied"
 	needArrived = "arrived"
 	needUnread  = "unread"
+	needOffset  = "no_offset"
+	needRemoved = "removed"
 	needDead    = "dead_letters"
 	needUnknown = "unknown"
 )
@@ -137,6 +139,15 @@ func (c *Check) addUncopied(r *Report) {
 	}
 	if slices.ContainsFunc(r.queues, func(q measured) bool { return !q.exists }) {
 		c.add(Need{Kind: needCopy, Text: "the new cluster lacks queues of the old one; run raftmq migrate without --finish or --can-stop first"})
+	}
+	missed := map[string]int64{}
+	for _, q := range r.queues {
+		missed[q.from.Topic] += q.missed
+	}
+	for _, t := range r.Topics {
+		if n := missed[t.Topic]; n > 0 {
+			c.add(Need{Kind: needRemoved, Count: n, Text: "its retention removed messages of topic " + t.Topic + " before they were copied", Ignored: true})
+		}
 	}
 	if r.Arrived != 0 {
 		c.add(Need{Kind: needArrived, Count: max(0, r.Arrived), Text: "messages arrived during the check"})

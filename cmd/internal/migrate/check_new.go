@@ -16,8 +16,8 @@ import (
 )
 
 // CheckNew says whether the new cluster has a client, or a message that would be lost with it. Nothing is copied back,
-// so those are all pending and unread messages, except copies whose originals the old cluster still has. It changes
-// nothing.
+// so those are all pending and unread messages, except copies whose originals the old cluster still has. Every reader
+// also needs an offset in the old cluster. It changes nothing.
 func (m *Mirror) CheckNew(ctx context.Context) (*Check, error) {
 	old, err := read(ctx, m.from, true)
 	if err != nil {
@@ -37,23 +37,29 @@ func (m *Mirror) CheckNew(ctx context.Context) (*Check, error) {
 		return nil, err
 	}
 	l := &leftovers{
-		back:       back,
-		old:        old,
-		originals:  map[client.Queue]offset.Range{},
-		readers:    map[string]map[string]bool{},
-		broadcasts: map[subscription]bool{},
-		unread:     map[subscription]int64{},
-		unseen:     map[string]string{},
-		progress:   map[string]map[subscription]map[int32]int64{},
+		back:        back,
+		old:         old,
+		originals:   map[client.Queue]offset.Range{},
+		readers:     map[string]map[string]bool{},
+		broadcasts:  map[subscription]bool{},
+		unread:      map[subscription]int64{},
+		unseen:      map[string]string{},
+		progress:    map[string]map[subscription]map[int32]int64{},
+		isInNew:     map[string]bool{},
+		firstUnread: map[reading]offset.Queue{},
 	}
 	waiting := back.census.count(ctx, new) // after the offsets and before the queues, in the order in which a message moves
 	if err := l.count(ctx, new); err != nil {
 		waiting.unknown = append(waiting.unknown, "unread messages: "+err.Error())
 	}
 
+	l.addTo(c, m.opts.IgnoreDeadLetters)
+	if err := l.checkReturns(ctx, c); err != nil {
+		waiting.unknown = append(waiting.unknown, err.Error())
+	}
+
 	r := &Report{Delayed: int64(len(waiting.unknown))}
 	r.addWaiting(waiting, m.opts.IgnoreGivenUp)
-	l.addTo(c, m.opts.IgnoreDeadLetters)
 	c.addPending(r, m.opts.IgnoreGivenUp)
 	for _, topic := range names(new, compactedTopics) {
 		c.Unseen = append(c.Unseen, "whether the old cluster has the current values of compacted topic "+topic)
@@ -84,6 +90,9 @@ type leftovers struct {
 	unread     map[subscription]int64
 	unseen     map[string]string // by topic: its readers that have no offsets in its queues
 
+	isInNew     map[string]bool          // the topics of the new cluster
+	firstUnread map[reading]offset.Queue // by old queue: the first original of a copy that a group has not read
+
 	progress map[string]map[subscription]map[int32]int64 // by broker group: the result of readProgress
 }
 
@@ -101,6 +110,7 @@ func (l *leftovers) count(ctx context.Context, new []broker) error {
 	}
 	for i := range new {
 		for topic := range now[i].topics {
+			l.isInNew[topic] = true
 			if err := l.countTopic(ctx, &source{census: l.back.census, broker: &new[i]}, topic); err != nil {
 				return fmt.Errorf("topic %s on broker group %s: %w", topic, new[i].name, err)
 			}
@@ -227,8 +237,13 @@ func (l *leftovers) countQueue(ctx context.Context, q client.Queue, next map[str
 			isSafe, failure = l.oldHas(ctx, original, at)
 		}
 		for group, first := range next {
-			if !isSafe && m.QueueOffset >= first {
+			earlier, hasEarlier := l.firstUnread[reading{group, original}]
+			switch {
+			case m.QueueOffset < first:
+			case !isSafe:
 				l.unread[subscription{q.Topic, group}]++
+			case !hasEarlier || at < earlier:
+				l.firstUnread[reading{group, original}] = at
 			}
 		}
 		return failure == nil
@@ -241,19 +256,25 @@ func (l *leftovers) countQueue(ctx context.Context, q client.Queue, next map[str
 
 // oldHas reports whether the old cluster still has a message.
 func (l *leftovers) oldHas(ctx context.Context, q client.Queue, at offset.Queue) (has bool, err error) {
+	if held := l.originals[q]; held.Max > 0 && at >= held.Max { // a running mirror may have copied it since
+		delete(l.originals, q)
+	}
+	held, err := l.oldBounds(ctx, q)
+	return held.Min <= at && at < held.Max, err
+}
+
+// oldBounds returns what a queue of the old cluster holds, which is nothing if it does not exist.
+func (l *leftovers) oldBounds(ctx context.Context, q client.Queue) (held offset.Range, err error) {
 	held, known := l.originals[q]
-	if !known || (held.Max > 0 && at >= held.Max) { // a running mirror may have copied it since
-		i := slices.IndexFunc(l.old, func(b broker) bool { return b.name == q.Broker })
-		if i < 0 || l.old[i].topics[q.Topic].ReadQueueNums <= q.ID {
-			return false, nil
-		}
-		b := source{census: newCensus(l.back.to), broker: &l.old[i]}
-		if held, err = b.bounds(ctx, q.Topic, q.ID); err != nil {
-			return false, err
-		}
+	i := slices.IndexFunc(l.old, func(b broker) bool { return b.name == q.Broker })
+	if known || i < 0 || l.old[i].topics[q.Topic].ReadQueueNums <= q.ID {
+		return held, nil
+	}
+	b := source{census: newCensus(l.back.to), broker: &l.old[i]}
+	if held, err = b.bounds(ctx, q.Topic, q.ID); err == nil {
 		l.originals[q] = held
 	}
-	return held.Min <= at && at < held.Max, nil
+	return held, err
 }
 
 func (l *leftovers) addTo(c *Check, ignoreDeadLetters bool) {

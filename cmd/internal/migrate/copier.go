@@ -3,6 +3,7 @@ package migrate
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -19,6 +20,8 @@ const (
 	pullWait = 10 * time.Second
 	// noteEvery is how often a copier notes its place in both clusters; a mirror that begins again reads on from there.
 	noteEvery = time.Second
+	// verifyIdleEvery is how often a copier with nothing to copy checks that its old queue has not started again.
+	verifyIdleEvery = time.Minute
 	// pauseMin and pauseMax are between two attempts at something that failed.
 	pauseMin, pauseMax = 100 * time.Millisecond, 3 * time.Second
 )
@@ -35,8 +38,10 @@ type copier struct {
 	anew     bool           // the mirror has created the new topic, so any progress is that of a deleted one
 	started  bool           // the mirror's
 
-	noted   offset.Queue // the place that was noted last in the old queue
-	notedAt time.Time
+	noted      offset.Queue // the place that was noted last in the old queue
+	notedAt    time.Time
+	verifiedAt time.Time // when checkForRestart succeeded last
+	direct     directValues
 	sync.Mutex
 	copierState
 	interrupt context.CancelFunc // ends the pull that waits for new messages; may be nil
@@ -174,12 +179,17 @@ func (l *copier) copySome(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for left := got.Messages; len(left) > 0; {
-		n := together(left)
-		if err := l.copy(ctx, left[:n]); err != nil {
-			return fmt.Errorf("offset %d: %w", left[0].QueueOffset, err)
+	is := l.state()
+	unverified := time.Since(l.verifiedAt)
+	isDue := unverified >= verifyIdleEvery || (len(got.Messages) > 0 && unverified >= noteEvery)
+	isBeyondEnd := got.Status == client.OffsetMoved && is.next > is.end
+	if isDue || isBeyondEnd {
+		if hasRestarted, err := l.checkForRestart(ctx); err != nil || hasRestarted {
+			return err
 		}
-		left = left[n:]
+	}
+	if err := l.copyAll(ctx, got.Messages); err != nil {
+		return err
 	}
 	if got.Status == client.OffsetMoved || got.Status == client.NoMatch {
 		l.skip(got)
@@ -187,6 +197,31 @@ func (l *copier) copySome(ctx context.Context) error {
 	if is := l.state(); l.noted != is.next && (len(got.Messages) == 0 || time.Since(l.notedAt) >= noteEvery) {
 		return l.note(ctx, is.place)
 	}
+	return nil
+}
+
+// copyAll copies the messages of a pull, except for values that are superseded.
+func (l *copier) copyAll(ctx context.Context, messages []*message.Message) error {
+	if len(messages) == 0 {
+		return nil
+	}
+	if err := l.direct.update(ctx, l); err != nil {
+		return err
+	}
+	end := messages[len(messages)-1].QueueOffset + 1
+
+	for left := slices.DeleteFunc(messages, l.direct.supersede); len(left) > 0; {
+		n := together(left)
+		if err := l.copy(ctx, left[:n]); err != nil {
+			return fmt.Errorf("offset %d: %w", left[0].QueueOffset, err)
+		}
+		left = left[n:]
+	}
+
+	l.Lock()
+	defer l.Unlock()
+	l.next = end
+	l.reached = l.reached || l.next >= l.end
 	return nil
 }
 
@@ -202,8 +237,7 @@ func (l *copier) note(ctx context.Context, p place) error {
 	return nil
 }
 
-// skip goes to where the old queue is: behind what retention has removed, or back to its end if it has lost messages,
-// which RocketMQ may after a crash.
+// skip passes over what retention or compaction has removed from the old queue.
 func (l *copier) skip(got client.PullResult) {
 	l.Lock()
 	defer l.Unlock()
@@ -211,8 +245,6 @@ func (l *copier) skip(got client.PullResult) {
 	case l.next < got.Bounds.Min:
 		l.removed += int64(got.Bounds.Min - l.next)
 		l.next = got.Bounds.Min
-	case l.next > got.Bounds.Max:
-		l.next = got.Bounds.Max
 	case got.Status == client.NoMatch:
 		l.next = max(l.next, got.Next)
 	}
@@ -220,8 +252,12 @@ func (l *copier) skip(got client.PullResult) {
 
 func (l *copier) copy(ctx context.Context, some []*message.Message) error {
 	var extra []message.KeyValue
-	if rewound := l.state().rewound; rewound != none {
-		extra = append(extra, message.KeyValue{Name: propertyRewound, Value: strconv.FormatInt(int64(rewound), 10)})
+	is := l.state()
+	if is.rewound != none {
+		extra = append(extra, message.KeyValue{Name: propertyRewound, Value: strconv.FormatInt(int64(is.rewound), 10)})
+	}
+	if is.restarts > 0 {
+		extra = append(extra, message.KeyValue{Name: propertyAnewAt, Value: strconv.FormatInt(int64(is.anewAt), 10)})
 	}
 	if l.isPopRetry() {
 		extra = append(extra, message.KeyValue{Name: message.PropertyRetryTopic, Value: l.pop.topic})
@@ -230,11 +266,16 @@ func (l *copier) copy(ctx context.Context, some []*message.Message) error {
 	if err != nil {
 		return err
 	}
+	l.direct.passOwn(at, len(some))
+
 	l.Lock()
 	defer l.Unlock()
-	l.next, l.copies = some[len(some)-1].QueueOffset+1, at+offset.Queue(len(some))
+	l.last = landmarkOf(some[len(some)-1])
+	if !l.verified.isSet {
+		l.verified = l.last
+	}
+	l.next, l.copies = l.last.at+1, at+offset.Queue(len(some))
 	l.copied += int64(len(some))
-	l.reached = l.reached || l.next >= l.end
 	if message.IsRetryTopic(l.to.Topic) { // the broker may have stored the copy as a dead letter, and answered with its offset there
 		return nil
 	}

@@ -47,6 +47,7 @@ func (m *Mirror) recheck(target inventory) {
 		case target.isPurged(l.to):
 			l.forgetCopies()
 		case is.begun && !target.hasTopic(l.to):
+			l.forgetFormerQueue()
 			l.rewind(max(is.floor, is.first))
 		}
 	}
@@ -67,5 +68,12 @@ func (m *Mirror) recheck(target inventory) {
 func (l *copier) forgetCopies() {
 	l.Lock()
 	defer l.Unlock()
-	l.floor = l.next
+	l.floor, l.floorAt, l.anewAt = l.next, 0, 0
+}
+
+// forgetFormerQueue records that the new queue has lost the copies of a former old queue, with all others.
+func (l *copier) forgetFormerQueue() {
+	l.Lock()
+	defer l.Unlock()
+	l.anewAt = 0
 }

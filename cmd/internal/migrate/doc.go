@@ -20,7 +20,9 @@
 // carried over behind the copiers (groups.go), and back after an offset reset (reset.go). A [Report] counts what can
 // still become a message in the old cluster (waiting*.go), and then what is left to copy (measure.go).
 //
-// What is deleted in the new cluster meanwhile is restored, except for purged dead letters (deleted.go).
+// What is deleted in the new cluster meanwhile is restored, except for purged dead letters (deleted.go), and copies
+// that have expired after they were consumed (expired.go). An old queue that starts again is copied again (restart.go).
+// A value that a moved producer has replaced is left out (superseded.go).
 //
 // [Mirror.Compare] says beforehand what would differ (differences.go, clients.go, retention.go, left_out.go), and
 // [Mirror.Finish] ends a migration (finish.go). [Mirror.CheckOld] and [Mirror.CheckNew] say whether a cluster can be
@@ -40,6 +42,8 @@
 //     be copied. A new queue consists of runs of consecutive copies, and no run begins later than the one before it
 //     ended, so it is enough to find one such copy whose origin is not above the old offset.
 //  7. [Report.Left] and [Report.Delayed] are 0 only if they were determined.
+//  8. The copy goes on behind an offset of the old queue only after it has found the same message there as before.
+//  9. In a compacted topic, no copy is stored behind a newer value of its key that the new queue has.
 //
 // # Concurrency
 //

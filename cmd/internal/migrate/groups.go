@@ -43,6 +43,8 @@ type carried struct {
 	read offset.Queue // the group's offset in the old queue, or none
 	at   offset.Queue // the corresponding offset in the new queue, which the progress group has too
 	next obstacle     // the message at that offset
+
+	restarts int // those of the old queue after which read is known to have been committed
 }
 
 // obstacle is what keeps a group's offset in the new queue from advancing.
@@ -130,7 +132,9 @@ func (m *Mirror) carry(ctx context.Context, l *copier, r reading, read offset.Qu
 		}
 	}
 
-	now := carried{read: read, at: was.at}
+	// RocketMQ 4 keeps the offsets of a deleted topic. They say nothing about its successor until they change.
+	now := carried{read: read, at: was.at, restarts: l.state().restarts}
+	mayBeFormer := was.restarts != now.restarts && (!known || isUnchanged)
 	if read != none {
 		if !known || was.read == none || read < was.read {
 			if now.at, err = l.followReset(ctx, r.group, was.at, read); err != nil {
@@ -138,7 +142,9 @@ func (m *Mirror) carry(ctx context.Context, l *copier, r reading, read offset.Qu
 			}
 		}
 		from := now.at
-		if now.at, now.next, err = l.endOfRead(ctx, r.group, from, read); err != nil {
+		if mayBeFormer {
+			now.next, now.restarts = unreadCopy, was.restarts
+		} else if now.at, now.next, err = l.endOfRead(ctx, r.group, from, read); err != nil {
 			return err
 		}
 		if now.at > from {

@@ -18,7 +18,7 @@ func (c *comparison) leftOut(ctx context.Context, old []broker, p *plan) {
 			c.add(differsInSetting, "topic "+topic, "the offsets of its lite topics %s", getsAllAgain)
 		}
 		if kind.Is(topicattr.Compacted) {
-			c.add(differsInSetting, "topic "+topic, "it is compacted, and a late copy would replace a newer value: move its producers at left 0")
+			c.add(differsInSetting, "topic "+topic, "it is compacted, and only clocks order a late copy and a newer value: move its producers at left 0")
 		}
 	}
 

@@ -15,9 +15,10 @@ import (
 type measured struct {
 	from, to client.Queue
 	copierState
-	planned bool // the old cluster has the queue
-	exists  bool // so has the new one
-	unknown bool // how much is left
+	planned bool  // the old cluster has the queue
+	exists  bool  // so has the new one
+	unknown bool  // how much is left
+	missed  int64 // messages that the old cluster has removed while no mirror ran, before they were copied
 }
 
 // measure returns the queues of the plan and those that the mirror has copied earlier, in order.
@@ -73,6 +74,9 @@ func (l *copier) measure(ctx context.Context, q *measured, old []broker) error {
 	} else {
 		q.place, err = l.beginning(ctx, groups)
 	}
+	if resumed && !l.isCompacted() && !l.isPopRetry() && noted != none {
+		q.missed = max(0, int64(q.first-max(q.next, noted)))
+	}
 	q.next = max(q.next, q.first)
 	if err != nil || !resumed {
 		return err
@@ -102,7 +106,7 @@ func (l *copier) measureResets(ctx context.Context, q *measured, old []broker) e
 		if err != nil {
 			return err
 		}
-		r, err := l.findReset(ctx, q.place, at, offset.Queue(read))
+		r, err := l.findReset(ctx, q.place, group, at, offset.Queue(read))
 		if err != nil {
 			return err
 		}

@@ -65,7 +65,8 @@ type Mirror struct {
 	lightRequests     singleflight.Group // likewise
 	boundsSlots       sync.Map           // by the name of an old broker: a channel with room for boundsAtOnce
 	opts              Options
-	finished          atomic.Bool // a look has found finishedGroup
+	finished          atomic.Bool                   // a look has found finishedGroup
+	stored            atomic.Pointer[storedOffsets] // as of the last look
 
 	carried  map[reading]carried // owned by the goroutine of Run
 	ends     int64               // the sum of the old queues' ends at the last report; owned by the goroutine that reports
@@ -154,6 +155,7 @@ func (m *Mirror) look(ctx context.Context) (old, new []broker, p *plan, err erro
 	if err != nil {
 		return nil, nil, nil, err
 	}
+	m.stored.Store(readStoredOffsets(ctx, m.to, new))
 	p = planFor(old, new, topics)
 	return old, new, p, p.checkPriorities(old)
 }
@@ -296,6 +298,9 @@ func (m *Mirror) start(ctx context.Context, before []broker) ([]broker, error) {
 	}
 	for _, d := range refused {
 		m.warn(d.String())
+	}
+	if err := m.noteOverruns(ctx, old); err != nil {
+		return before, fmt.Errorf("the new cluster: %w", err)
 	}
 
 	m.mu.Lock()

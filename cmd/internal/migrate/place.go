@@ -4,11 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/raftmq/raftmq/client"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
-	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // place is the progress of a queue's copy. It is not stored as a whole: locate derives it from the two clusters.
@@ -18,6 +16,11 @@ type place struct {
 	next       offset.Queue // an offset in the old queue: the next message to copy
 	rewound    offset.Queue // an offset in the old queue: where the copy last started again, or none
 	copies     offset.Queue // an offset in the new queue: behind the last copy
+	floorAt    offset.Queue // an offset in the new queue: the copies of messages before floor lay before it
+
+	last, verified landmark     // the last message that was copied, and the one that verify compares
+	restarts       int          // how often the old queue is known to have issued offsets again
+	anewAt         offset.Queue // an offset in the new queue: the copies before it are of a former old queue
 }
 
 // noteGroup is the consumer group whose offset in the new queue says where the last copy is.
@@ -49,6 +52,9 @@ func (l *copier) begin(ctx context.Context, groups map[string]offset.Queue, note
 		}
 		noted = p.next
 	}
+	if p.restarts > 0 && !p.last.isSet {
+		l.warnOfRestart(p)
+	}
 	l.noted = noted
 	l.Lock()
 	defer l.Unlock()
@@ -63,6 +69,9 @@ func (l *copier) ensureOffset(ctx context.Context, group string) (existed bool, 
 		return found, err
 	}
 	oldest, err := l.m.to.MinOffset(ctx, l.to)
+	if err == nil && oldest > 0 { // so that the group does not seem to have consumed what has expired
+		err = l.m.to.CommitOffset(ctx, progressGroup(group), l.to, oldest)
+	}
 	if err != nil {
 		return false, err
 	}
@@ -80,15 +89,27 @@ func (l *copier) locate(ctx context.Context, groups map[string]offset.Queue, not
 		return p, false, err
 	}
 	end, err := l.m.to.MaxOffset(ctx, l.to)
-	if err != nil || !found || noted == none || l.anew {
-		p.copies = end
+	if err != nil || !found || l.anew {
+		p.copies, p.floorAt = end, end
 		return p, false, err
 	}
+
+	// Without a note in the old cluster, its topic may have been deleted. Only a copy can say where to go on then.
 	p.next, p.copies = noted, at
+	if noted == none {
+		p.next = p.first
+	}
 	if err := l.findLastCopy(ctx, &p, end); err != nil {
 		return p, true, err
 	}
-	return p, true, l.findFloor(ctx, &p)
+	if err := l.findFloor(ctx, &p); err != nil {
+		return p, true, err
+	}
+	p.verified = p.last
+	if hasRestarted, err := l.verify(ctx, &p); err != nil || hasRestarted {
+		return p, true, err
+	}
+	return p, true, l.passSuperseded(ctx, &p, noted)
 }
 
 // beginning is the place of a copy that begins now: the first message that one of the groups has not read. A queue
@@ -138,14 +159,7 @@ func (l *copier) oldBounds(ctx context.Context) (first, end offset.Queue, err er
 // firstSurvivor returns where a compacted queue begins. RocketMQ reports the minimum offset of its common log, but
 // serves pulls from a separate one, which retention spares. Source: CompactionLog.
 func (l *copier) firstSurvivor(ctx context.Context, reported offset.Queue) (offset.Queue, error) {
-	r := client.NewPullRequest(l.from, 0)
-	r.LeaderOnly, r.AsStored = true, true
-	r.Max = 1
-
-	got, err := l.m.census.reader.Pull(ctx, r)
-	if client.IsCode(err, protocol.NoPermission) { // a copy needs no other consumer group than its own
-		got, err = l.m.originals.Pull(ctx, r)
-	}
+	got, err := l.pullOne(ctx, 0)
 	if err != nil || len(got.Messages) == 0 {
 		return reported, err
 	}
@@ -171,6 +185,10 @@ func (l *copier) findLastCopy(ctx context.Context, p *place, end offset.Queue) e
 		p.next = max(last+1, earliest)
 		p.copies = m.QueueOffset + 1
 		p.rewound = rewoundTo(m)
+		p.last = landmarkOfCopy(m, last)
+		if anewAt := offsetIn(m, propertyAnewAt); anewAt != none {
+			p.anewAt, p.restarts = anewAt, 1
+		}
 		return true
 	})
 	if err != nil {
@@ -185,11 +203,11 @@ func (l *copier) findFloor(ctx context.Context, p *place) error {
 		p.floor = p.rewound
 		return nil
 	}
-	p.floor = p.next
+	p.floor, p.floorAt = p.next, p.copies
 	return scan(ctx, l.m.copies, l.to, 0, p.copies, func(m *message.Message) bool {
 		oldest := origin(m, originOf(l.from))
 		if oldest != none {
-			p.floor = oldest
+			p.floor, p.floorAt = oldest, m.QueueOffset
 		}
 		return oldest == none
 	})

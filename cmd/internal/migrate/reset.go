@@ -15,9 +15,13 @@ type reset struct {
 
 // findReset compares read, a group's offset in the old queue, with at, the offset that was last carried over. It
 // changes nothing.
-func (l *copier) findReset(ctx context.Context, p place, at, read offset.Queue) (reset, error) {
+func (l *copier) findReset(ctx context.Context, p place, group string, at, read offset.Queue) (reset, error) {
 	read = max(read, p.first)
-	if read < p.floor {
+	// Compaction has removed only copies that have a newer value, behind which they must not be put again.
+	if read < p.floor && !l.isCompacted() {
+		if l.hasConsumedExpired(p, group, read) {
+			return reset{to: at, copyAgain: none}, nil
+		}
 		return reset{to: at, copyAgain: read}, nil
 	}
 	oldest, err := l.m.to.MinOffset(ctx, l.to)
@@ -28,7 +32,7 @@ func (l *copier) findReset(ctx context.Context, p place, at, read offset.Queue) 
 	to := at
 	found := false
 	sawLatest := false
-	err = scanBack(ctx, l.m.copies, l.to, oldest, at, func(m *message.Message) bool {
+	err = scanBack(ctx, l.m.copies, l.to, max(oldest, p.anewAt), at, func(m *message.Message) bool {
 		o := origin(m, originOf(l.from))
 		if o == none {
 			return true
@@ -41,7 +45,7 @@ func (l *copier) findReset(ctx context.Context, p place, at, read offset.Queue) 
 	})
 
 	switch {
-	case found || to == at:
+	case found || to == at || l.isCompacted():
 		return reset{to: to, copyAgain: none}, err
 	case sawLatest: // the new cluster's retention has removed the copy of read
 		return reset{to: at, copyAgain: read}, err
@@ -52,7 +56,7 @@ func (l *copier) findReset(ctx context.Context, p place, at, read offset.Queue) 
 // followReset makes sure that a group gets every message from read on, and returns the carried offset, which is at
 // unless the group was moved back.
 func (l *copier) followReset(ctx context.Context, group string, at, read offset.Queue) (offset.Queue, error) {
-	r, err := l.findReset(ctx, l.state().place, at, read)
+	r, err := l.findReset(ctx, l.state().place, group, at, read)
 	if err != nil {
 		return at, err
 	}

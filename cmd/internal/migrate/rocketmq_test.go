@@ -79,6 +79,12 @@ func (b *rocketMQ) store(topic string, id int32, body string, properties ...stri
 	b.queues[q] = append(b.queues[q], m)
 }
 
+func (b *rocketMQ) storeBodies(topic string, bodies ...string) {
+	for _, body := range bodies {
+		b.store(topic, 0, body)
+	}
+}
+
 func (b *rocketMQ) commit(group, topic string, at int64) {
 	b.offsets[topic+"@"+group] = map[int32]int64{0: at}
 }
@@ -123,7 +129,7 @@ func (b *rocketMQ) answer(r *remoting.Request) *remoting.Command {
 	case protocol.CodeGetConsumerListByGroup:
 		return &remoting.Command{Code: protocol.SystemError, Remark: protocol.RemarkNoConsumers(text("consumerGroup"))}
 	case protocol.CodePullMessage:
-		if from := number("queueOffset"); from < int64(len(stored)) || number("suspendTimeoutMillis") == 0 {
+		if from := number("queueOffset"); from != int64(len(stored)) || number("suspendTimeoutMillis") == 0 {
 			return pulled(stored, from)
 		}
 		if b.holds != nil && b.holds() {
@@ -137,8 +143,11 @@ func (b *rocketMQ) answer(r *remoting.Request) *remoting.Command {
 func pulled(stored []*message.Message, from int64) *remoting.Command {
 	end := int64(len(stored))
 	resp := &remoting.Command{Ext: (&protocol.PullMessageResponseHeader{NextBeginOffset: end, MaxOffset: end}).AppendFields(nil)}
-	if from >= end {
+	switch {
+	case from == end:
 		resp.Code = protocol.PullNotFound
+	case from > end:
+		resp.Code = protocol.PullOffsetMoved
 	}
 	for _, m := range stored[min(from, end):] {
 		resp.Body = message.AppendStored(resp.Body, m)

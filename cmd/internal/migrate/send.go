@@ -22,6 +22,9 @@ const (
 	// offset to which it was rewound. It also makes the second copy of a message differ from the first, so that
 	// de-duplication stores both.
 	propertyRewound = "MIGRATED_AGAIN_FROM"
+	// propertyAnewAt marks the copies of an old queue that was created again. Its value is the offset in the new queue at
+	// which they begin.
+	propertyAnewAt = "MIGRATED_ANEW_AT"
 )
 
 // originOf is the value of PropertyOrigin up to the offset.
@@ -64,8 +67,11 @@ func originalOf(m *message.Message) (q client.Queue, at offset.Queue, ok bool) {
 }
 
 // rewoundTo returns the value of propertyRewound, or none.
-func rewoundTo(m *message.Message) offset.Queue {
-	value, _ := message.Property(m.Properties, propertyRewound)
+func rewoundTo(m *message.Message) offset.Queue { return offsetIn(m, propertyRewound) }
+
+// offsetIn returns the value of a property that holds a queue offset, or none.
+func offsetIn(m *message.Message, property string) offset.Queue {
+	value, _ := message.Property(m.Properties, property)
 	at, err := strconv.ParseInt(value, 10, 64)
 	if err != nil {
 		return none
@@ -75,7 +81,8 @@ func rewoundTo(m *message.Message) offset.Queue {
 
 // spent are properties whose work was done in the old cluster: a broker would do it again, or refuse the message.
 var spent = []string{message.PropertyDelay, message.PropertyTransaction, message.PropertyTimerDelaySec,
-	message.PropertyTimerDelayMillis, message.PropertyTimerDeliverMillis, message.PropertyStartDeliverTime, message.PropertyCluster, propertyRewound}
+	message.PropertyTimerDelayMillis, message.PropertyTimerDeliverMillis, message.PropertyStartDeliverTime, message.PropertyCluster,
+	propertyRewound, propertyAnewAt}
 
 // propertiesOf are those of a copy. A message without a unique id gets the one by which clients knew it.
 func propertiesOf(m *message.Message, from client.Queue, extra ...message.KeyValue) string {

@@ -1,0 +1,89 @@
+package migrate
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+// The new cluster's retention removes copies. They are made again for a consumer group that has not read them, but the
+// offset in the old cluster does not say that of a group that has moved. Its offset in the new cluster does, as it is
+// stored: a query would raise it to the first message.
+
+// storedOffsets are the offsets of all consumer groups in the queues of the new cluster, the mirror's own included.
+type storedOffsets map[reading]offset.Queue
+
+// readStoredOffsets leaves out a broker that does not tell them. Expired copies are then made again for every group.
+func readStoredOffsets(ctx context.Context, c *client.Client, new []broker) *storedOffsets {
+	stored := storedOffsets{}
+	for _, b := range new {
+		var table protocol.ConsumerOffsetTable
+		if ask(ctx, c, b.addr, protocol.CodeGetAllConsumerOffset, nil, &table) != nil {
+			continue
+		}
+		for key, queues := range table.OffsetTable {
+			topic, group, _ := strings.Cut(key, "@")
+			for id, at := range queues {
+				stored[reading{group, client.Queue{Topic: topic, Broker: b.name, ID: id}}] = offset.Queue(at)
+			}
+		}
+	}
+	return &stored
+}
+
+// overrunGroup is the consumer group that has an offset in each new queue in which retention has removed copies before
+// group had read them. Once the group has moved, its own offset no longer shows that.
+func overrunGroup(group string) string { return hashedProgressGroup("overrun@" + group) }
+
+// hasConsumedExpired reports whether a group has consumed in the new cluster what is missing there: the messages from
+// read, its offset in the old queue, to p.floor.
+func (l *copier) hasConsumedExpired(p place, group string, read offset.Queue) bool {
+	stored := *l.m.stored.Load()
+	own, hasOffset := stored[reading{group, l.to}]
+	_, wasOverrun := stored[reading{overrunGroup(group), l.to}]
+	carried := stored[reading{progressGroup(group), l.to}]
+	hadCopies := p.floor-read <= p.floorAt-carried // otherwise the old offset was reset since it was carried over
+	return hasOffset && own >= p.floorAt && hadCopies && !wasOverrun
+}
+
+// noteOverruns records for which groups retention has removed unread copies.
+func (m *Mirror) noteOverruns(ctx context.Context, old []broker) error {
+	stored := *m.stored.Load()
+	oldest := map[client.Queue]offset.Queue{}
+	for r := range readings(old) {
+		l := m.copier(r.queue)
+		if l == nil || l.isPopRetry() || l.isCompacted() {
+			continue
+		}
+		own, hasOffset := stored[reading{r.group, l.to}]
+		if _, isNoted := stored[reading{overrunGroup(r.group), l.to}]; isNoted || !hasOffset || own >= l.state().copies {
+			continue
+		}
+
+		var err error
+		if _, known := oldest[l.to]; !known {
+			oldest[l.to], err = m.to.MinOffset(ctx, l.to)
+		}
+		if err == nil && own < oldest[l.to] {
+			err = l.noteOverrun(ctx, r.group, oldest[l.to])
+		}
+		if err != nil {
+			return fmt.Errorf("expired copies of consumer group %s: %w", r.group, err)
+		}
+	}
+	return nil
+}
+
+func (l *copier) noteOverrun(ctx context.Context, group string, oldest offset.Queue) error {
+	if now, _, err := l.m.to.CommittedOffset(ctx, group, l.to); err != nil || now > oldest {
+		return err // it is reading, and may just have passed them
+	}
+	if err := l.m.to.Admin().CreateGroup(ctx, "", protocol.DefaultSubscriptionGroupConfig(overrunGroup(group))); err != nil {
+		return err
+	}
+	return l.m.to.CommitOffset(ctx, overrunGroup(group), l.to, oldest)
+}
