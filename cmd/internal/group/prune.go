@@ -30,7 +30,9 @@ type pruning struct {
 	Groups []idleGroup `json:"groups"` // that were deleted, or would be
 	// Unknown are the consumer groups without clients whose last use is not recorded or may not be seen. They stay.
 	Unknown []string `json:"unknown,omitempty"`
-	DryRun  bool     `json:"dry_run,omitempty"`
+	// Migrating are the consumer groups that stay, however long they are unused, because a migration is not finished.
+	Migrating []string `json:"migrating,omitempty"`
+	DryRun    bool     `json:"dry_run,omitempty"`
 }
 
 type idleGroup struct {
@@ -44,6 +46,8 @@ type pruner struct {
 	idle     time.Duration
 	prefix   string
 	dry, yes bool
+
+	includeMigrated bool
 }
 
 func newPrune(env command.Environment) *cobra.Command {
@@ -56,7 +60,8 @@ func newPrune(env command.Environment) *cobra.Command {
 offsets, retries and dead letters. The command lists them and asks first.
 
 It keeps system consumer groups, paused ones, and those whose last use is unknown, such as one that was never used.
-It also keeps those whose dead letters or retries another consumer group reads, and those of an unfinished migration.`,
+It also keeps those whose dead letters or retries another consumer group reads, and those of an unfinished migration,
+whose consumers may still run in the old cluster. If that cluster is gone, add --include-migrated.`,
 		Example: "  raftmq group prune --idle 30d --dry-run\n  raftmq group prune --idle 7d --prefix cache- --yes",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if p.idle <= 0 {
@@ -73,6 +78,7 @@ It also keeps those whose dead letters or retries another consumer group reads, 
 	cmd.Flags().StringVar(&p.prefix, "prefix", "", "only the consumer groups whose names begin with this `TEXT`")
 	cmd.Flags().BoolVar(&p.dry, "dry-run", false, "show what would be deleted")
 	cmd.Flags().BoolVar(&p.yes, "yes", false, "do not ask for confirmation")
+	cmd.Flags().BoolVar(&p.includeMigrated, "include-migrated", false, "also the consumer groups of an unfinished migration")
 	return cmd
 }
 
@@ -86,10 +92,11 @@ func (p *pruner) step(ctx context.Context, do func(context.Context) error) error
 func (p *pruner) run(cmd *cobra.Command, c *cluster) error {
 	var found pruning
 	err := p.step(cmd.Context(), func(ctx context.Context) error {
-		names, err := p.candidates(ctx, c)
+		names, migrating, err := p.candidates(ctx, c)
 		if err == nil {
 			found, err = p.findIdle(ctx, c, names)
 		}
+		found.Migrating = migrating
 		return err
 	})
 	if err != nil {
@@ -109,7 +116,8 @@ func (p *pruner) run(cmd *cobra.Command, c *cluster) error {
 	return errors.Join(p.Print(cmd, found, func() { p.report(cmd.OutOrStdout(), &found) }), err)
 }
 
-func (p *pruner) candidates(ctx context.Context, c *cluster) (names []string, err error) {
+// candidates returns the consumer groups that are deleted if they are idle, and those that a migration keeps.
+func (p *pruner) candidates(ctx context.Context, c *cluster) (names, migrating []string, err error) {
 	var configs []protocol.SubscriptionGroupConfig
 	err = admin.Retry(ctx, c.client, func() (err error) { configs, err = c.admin.Groups(ctx, ""); return err })
 	all := map[string]bool{}
@@ -118,11 +126,15 @@ func (p *pruner) candidates(ctx context.Context, c *cluster) (names []string, er
 	}
 
 	for _, g := range configs {
-		if !message.IsSystemGroup(g.GroupName) && !migrate.NeedsGroup(g.GroupName, all) && strings.HasPrefix(g.GroupName, p.prefix) {
-			names = append(names, g.GroupName)
+		switch name := g.GroupName; {
+		case message.IsSystemGroup(name) || !strings.HasPrefix(name, p.prefix):
+		case p.includeMigrated || !migrate.NeedsGroup(name, all):
+			names = append(names, name)
+		case !migrate.HoldsProgress(name):
+			migrating = append(migrating, name)
 		}
 	}
-	return names, err
+	return names, migrating, err
 }
 
 // findIdle fails unless all broker groups answer, because a consumer group may be in use in any of them.
@@ -205,6 +217,10 @@ func (p *pruner) report(out io.Writer, found *pruning) {
 	fmt.Fprintf(out, "%d consumer groups %s, unused for %s\n", len(found.Groups), verb, units.FormatDuration(p.idle))
 	if len(found.Unknown) > 0 {
 		fmt.Fprintf(out, "%d consumer groups stay because their last use is unknown; -o json lists them\n", len(found.Unknown))
+	}
+	if len(found.Migrating) > 0 {
+		fmt.Fprintf(out, "%d consumer groups stay because their migration is not finished; -o json lists them. "+
+			"Run raftmq migrate --finish, or add --include-migrated if the old cluster is gone\n", len(found.Migrating))
 	}
 }
 

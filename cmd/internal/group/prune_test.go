@@ -88,7 +88,13 @@ func TestPruneKeepsWhatAMigrationNeeds(t *testing.T) {
 
 	var found pruning
 	err := json.Unmarshal([]byte(c.MustClient("group", "prune", "-o", "json", "--idle", "1ns", "--yes")), &found)
-	if err != nil || len(found.Groups) != 1 || found.Groups[0].Group != "forgotten" {
+	if err != nil || len(found.Groups) != 1 || found.Groups[0].Group != "forgotten" || !slices.Equal(found.Migrating, []string{"billing"}) {
 		t.Errorf("%+v, %v", found, err)
+	}
+	if said := c.MustClient("group", "prune", "--idle", "1ns", "--yes"); !strings.Contains(said, "--include-migrated") {
+		t.Errorf("it does not say why billing stays: %s", said)
+	}
+	if said := c.MustClient("group", "prune", "--idle", "1ns", "--yes", "--include-migrated"); !strings.Contains(said, "3 consumer groups deleted") {
+		t.Errorf("the groups of the migration stay: %s", said)
 	}
 }
