@@ -109,7 +109,9 @@ func (g Guest) Authority(ctx context.Context) (a *Authority, current bool, err e
 	if err != nil {
 		return nil, false, err
 	}
-	return &Authority{auth.New(func() *state.Access { return &u.Access }, &u, hclog.NewNullLogger())}, u.Current, nil
+	authorizer := auth.New(func() *state.Access { return &u.Access }, &u, hclog.NewNullLogger())
+	authorizer.Cluster = u.Cluster
+	return &Authority{authorizer}, u.Current, nil
 }
 
 // copiedUsers is the answer to catalogserver.OpUsers.
@@ -117,6 +119,7 @@ type copiedUsers struct {
 	Access   state.Access
 	Switches map[string]bool
 	Current  bool
+	Cluster  string // its name; empty from a member before 0.13
 }
 
 func (u *copiedUsers) Bool(key string, _ bool) bool { return u.Switches[key] }
@@ -134,7 +137,7 @@ func (b *Broker) answerGuest(req *catalogserver.Request) *catalogserver.Response
 	case req.Op == catalogserver.OpUsers:
 		switches := map[string]bool{settings.KeyAuthentication: m.auth.AuthenticationEnabled(), settings.KeyAuthorization: m.auth.AuthorizationEnabled()}
 		var body bytes.Buffer
-		_ = gob.NewEncoder(&body).Encode(copiedUsers{*m.State.Access(), switches, m.isServing()}) // plain structs always encode
+		_ = gob.NewEncoder(&body).Encode(copiedUsers{*m.State.Access(), switches, m.isServing(), m.auth.Cluster}) // plain structs always encode
 		return &catalogserver.Response{Body: body.Bytes()}
 	case req.Op == catalogserver.OpRelay && m.State.FeatureLevel() < state.LevelRules: // an older leader would deliver a search as a reply
 		return &catalogserver.Response{Failure: catalogserver.Unavailable}

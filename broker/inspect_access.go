@@ -85,6 +85,9 @@ func decidingRules(a *users.Account, on access.Resource, action access.Action) [
 	return rules
 }
 
+// ClusterName returns the name that access rules for a cluster must match.
+func (i *Authority) ClusterName() string { return i.auth.Cluster }
+
 // Checks reports whether access rules are enforced, that is, whether both authentication and authorization are enabled.
 func (i *Authority) Checks() bool {
 	return i.auth.AuthenticationEnabled() && i.auth.AuthorizationEnabled()

@@ -27,8 +27,9 @@ type accessHandler struct {
 
 // Access is the access control of a broker group: whether it is on, and the users with their rules.
 type Access struct {
-	On    bool          `json:"on"` // access control is enforced
-	Users []broker.User `json:"users"`
+	On      bool          `json:"on"` // access control is enforced
+	Users   []broker.User `json:"users"`
+	Cluster string        `json:"cluster,omitempty"` // the name that rules for a cluster must match
 }
 
 // TopicAccess lists the users with permissions for a topic.
@@ -37,7 +38,9 @@ type TopicAccess struct {
 	Users []broker.TopicUser `json:"users"`
 }
 
-func viewAccess(i *broker.Inspector) Access { return Access{On: i.Checks(), Users: i.Users()} }
+func viewAccess(i *broker.Inspector) Access {
+	return Access{On: i.Checks(), Users: i.Users(), Cluster: i.ClusterName()}
+}
 
 func (h *accessHandler) getAccess() http.HandlerFunc {
 	return serveQuery(h.router, nil, func(i *broker.Inspector, _ *http.Request) (Access, bool, error) { return viewAccess(i), true, nil })

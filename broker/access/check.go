@@ -42,6 +42,14 @@ func CheckRule(resource string, deny bool, sources []string) error {
 	return cmp.Or(err, r.Check())
 }
 
+// CheckCluster returns an error if the pattern names only other clusters than the one with this name.
+func (p Pattern) CheckCluster(name string) error {
+	if p.Kind == Cluster && !p.matches(Resource{Kind: Cluster, Name: name}) {
+		return fmt.Errorf("resource %.300q matches nothing: this cluster is %s", p, name)
+	}
+	return nil
+}
+
 // CheckName returns an error if nothing of the resource's kind can have its name.
 func (r Resource) CheckName() error {
 	if cause := (Pattern{Kind: r.Kind, Name: r.Name}).impossibleName(); cause != "" {

@@ -19,6 +19,8 @@ type Rule struct {
 // Rules are those of one user. Default ones count for what no other matches.
 type Rules struct {
 	Custom, Default []Rule
+	// Cluster is the name of the cluster in which the rules decide. Without it, only rules for all clusters match one.
+	Cluster string
 }
 
 // ParseSource reads an address, a network, or * for any, which is the zero Prefix.

@@ -8,12 +8,16 @@ import (
 	"github.com/raftmq/raftmq/remoting/message"
 )
 
-// Resolve returns the resource and the actions that the rules are asked about. They differ from the arguments only for these topics:
+// Resolve returns the resource and the actions that the rules are asked about. They differ from the arguments only in these cases:
 //
+//   - The cluster, which requests call Cluster:*, has the name in r.Cluster.
 //   - A retry topic belongs to its consumer group, and publishing to it counts as consuming.
 //   - The same holds for a dead-letter topic, unless one of the rules names it, as Topic:%DLQ%billing and Topic:%DLQ%* do. Then it is an ordinary topic.
 //   - A lite topic, which is the light queue %LMQ%$parent$name, belongs to its parent topic.
 func (r *Rules) Resolve(on Resource, actions Action) (Resource, Action) {
+	if on.Kind == Cluster && r.Cluster != "" {
+		return Resource{Kind: Cluster, Name: r.Cluster}, actions
+	}
 	if on.Kind != Topic {
 		return on, actions
 	}

@@ -230,7 +230,11 @@ func (l *leaders) notePut(ctx context.Context, cmd *cobra.Command, user string, 
 	}
 	names := map[string][]string{}
 	for _, resource := range resources {
-		if kind, name, _ := strings.Cut(resource, ":"); known && !strings.HasSuffix(resource, "*") {
+		if pattern, ok := clusterPattern(resource); ok {
+			if cluster, _ := l.clusterName(ctx); cluster != "" && pattern.CheckCluster(cluster) != nil {
+				fmt.Fprintln(cmd.ErrOrStderr(), "warning:", pattern.CheckCluster(cluster))
+			}
+		} else if kind, name, _ := strings.Cut(resource, ":"); known && !strings.HasSuffix(resource, "*") {
 			if _, asked := names[kind]; !asked {
 				names[kind] = command.Names(l.client, client.ObjectKind(kind))
 			}

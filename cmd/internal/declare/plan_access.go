@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/cmd/internal/command"
 	"github.com/raftmq/raftmq/internal/admin"
 	"github.com/raftmq/raftmq/internal/shell"
@@ -106,6 +107,9 @@ func (p *plan) planRules(u user) {
 			}
 		}
 	}
+	for _, r := range u.Rules {
+		p.checkClusterName(u.Name, r, changed[r.slot()] != nil)
+	}
 	p.unchanged += len(wanted) - len(changed)
 	if len(changed) == 0 {
 		return
@@ -116,6 +120,17 @@ func (p *plan) planRules(u user) {
 	}
 	acl := aclOf(u.Name, slices.DeleteFunc(slices.Clone(u.Rules), func(r rule) bool { return changed[r.slot()] == nil }))
 	p.addEverywhere(putAccess, admin.Request(protocol.CodeAuthCreateACL, &protocol.ACLHeader{Subject: acl.Subject}, acl.Encode()), changes...)
+}
+
+// checkClusterName warns of a rule for another cluster, and refuses a new denial of that kind, as the brokers would.
+func (p *plan) checkClusterName(user string, r rule, isChanged bool) {
+	pattern, _ := access.ParsePattern(r.Resource) // it was validated
+	switch err := pattern.CheckCluster(p.brokers[0].Cluster); {
+	case err != nil && r.Deny != nil && isChanged:
+		p.refuse(admin.UserSubject+user, "rule", "%v", err)
+	case err != nil:
+		p.warn("user %s: %v", user, err)
+	}
 }
 
 // quotaPrefix and the subject of a quota name the quota itself.
