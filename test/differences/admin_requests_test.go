@@ -97,7 +97,7 @@ func nameServerRequests() []request {
 		{name: "member group", code: 901, fields: object{"clusterName": "$cluster", "brokerName": "$broker"}},
 		{name: "unknown member group", code: 901, fields: object{"clusterName": "$cluster", "brokerName": "$newName"}},
 		{name: "delete a route", code: 216, fields: object{"topic": "$ownTopic", "clusterName": "$cluster"}},
-		putEntry.with("key", "$newName"),
+		putEntry.with("namespace", "$newName"),
 		{name: "get an entry", code: 101, same: []string{"value"}, fields: entry},
 		{name: "get an unknown entry", code: 101, fields: changed(entry, "key", "$newName")},
 		{name: "list entries", code: 219, fields: object{"namespace": "shop"}},

@@ -22,8 +22,9 @@ var (
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
-// startRocketMQ starts a NameServer and a broker with their defaults, and returns the NameServer's address.
-func startRocketMQ(t *testing.T) string {
+// startRocketMQ starts a NameServer and a broker with their defaults and further settings, and returns the NameServer's
+// address.
+func startRocketMQ(t *testing.T, settings string) string {
 	for _, tool := range []string{"java", "mvn"} {
 		if _, err := exec.LookPath(tool); err != nil {
 			harness.Missing(t, err)
@@ -31,7 +32,7 @@ func startRocketMQ(t *testing.T) string {
 	}
 	port := harness.FreeBase(t)
 	cmd := exec.Command("../../scripts/peers/rocketmq/single.sh", fmt.Sprint(port), t.TempDir())
-	cmd.Env = append(os.Environ(), "HEAP=512m", "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1")
+	cmd.Env = append(os.Environ(), "HEAP=512m", "SETTINGS="+settings, "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1")
 	process := harness.Start(t, cmd)
 	t.Cleanup(func() { _ = process.Stop(syscall.SIGTERM) }) // only the script can end the broker, which has a session of its own
 	return fmt.Sprint("127.0.0.1:", port)
@@ -48,8 +49,8 @@ func TestRaftmqAcceptsWhatRocketMQAccepts(t *testing.T) {
 	if !*withRocketMQ {
 		t.Skip("needs -rocketmq")
 	}
-	theirNameServer, ourNameServer := startRocketMQ(t), startRaftMQ(t)
-	rocketMQ, raftMQ := newSide(t, theirNameServer), newSide(t, ourNameServer)
+	theirNameServer, ourNameServer := startRocketMQ(t, ""), startRaftMQ(t)
+	rocketMQ, raftMQ := newSide(t, theirNameServer, ""), newSide(t, ourNameServer, "")
 	selected := regexp.MustCompile(*only)
 
 	sent, found := 0, 0

@@ -21,8 +21,9 @@ type request struct {
 	name         string
 	code         int32
 	toNameServer bool
-	isAdmin      bool // only tools send it
-	fromConsumer bool // it is sent on the connection of the consumer of "billing"
+	isAdmin      bool   // only tools send it
+	fromConsumer bool   // it is sent on the connection of the consumer of "billing"
+	user         string // who signs it
 	fields       object
 	body         any    // an object, or a string that is sent as it is
 	header       object // replaces keys of the header

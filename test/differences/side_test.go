@@ -2,12 +2,18 @@ package differences
 
 import (
 	"bufio"
+	"cmp"
+	"crypto/hmac"
+	"crypto/sha1"
+	"encoding/base64"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"regexp"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -41,6 +47,7 @@ type side struct {
 	t          *testing.T
 	nameServer string
 	broker     string
+	superUser  string // signs the requests that name no user; may be empty
 	conns      map[route]*conn
 	constants  map[string]string // placeholders whose value never changes
 	count      int               // of requests and of new names
@@ -57,13 +64,9 @@ type conn struct {
 	reader *bufio.Reader
 }
 
-func newSide(t *testing.T, nameServer string) *side {
-	s := &side{t: t, nameServer: nameServer, conns: map[route]*conn{}, constants: map[string]string{}}
-	t.Cleanup(func() {
-		for _, c := range s.conns {
-			c.Close()
-		}
-	})
+func newSide(t *testing.T, nameServer, superUser string) *side {
+	s := &side{t: t, nameServer: nameServer, superUser: superUser, conns: map[route]*conn{}, constants: map[string]string{}}
+	t.Cleanup(s.disconnect)
 	harness.Eventually(t, "a broker is registered at "+nameServer, s.findBroker)
 
 	s.createTopic("orders")
@@ -81,6 +84,13 @@ func newSide(t *testing.T, nameServer string) *side {
 	s.must(commit)
 	harness.Eventually(t, "the NameServer takes an entry", func() bool { return s.ask(putEntry).Code == protocol.Success })
 	return s
+}
+
+func (s *side) disconnect() {
+	for _, c := range s.conns {
+		c.Close()
+	}
+	clear(s.conns)
 }
 
 func (s *side) findBroker() bool {
@@ -165,6 +175,9 @@ func (s *side) ask(r request) response {
 	s.count++
 	opaque := s.count
 	header := s.expand(r.encodeHeader(opaque), values)
+	if user := cmp.Or(r.user, s.superUser); user != "" {
+		header = signed(header, body, user)
+	}
 
 	to := route{address: s.broker, isConsumer: r.fromConsumer}
 	if r.toNameServer {
@@ -183,6 +196,24 @@ func (s *side) ask(r request) response {
 		return response{Code: noResponse, Remark: err.Error()}
 	}
 	return resp
+}
+
+func passwordOf(user string) string { return user + "-password" }
+
+// signed adds the credentials of a user to a header whose fields are strings.
+func signed(header, body []byte, user string) []byte {
+	var decoded object
+	if err := json.Unmarshal(header, &decoded); err != nil {
+		panic(err)
+	}
+	fields := changed(decoded["extFields"].(object), "AccessKey", user)
+	signature := hmac.New(sha1.New, []byte(passwordOf(user)))
+	for _, key := range slices.Sorted(maps.Keys(fields)) {
+		fmt.Fprint(signature, fields[key])
+	}
+	signature.Write(body)
+	fields["Signature"] = base64.StdEncoding.EncodeToString(signature.Sum(nil))
+	return []byte(toJSON(changed(decoded, "extFields", fields)))
 }
 
 // exchange writes a frame and reads up to its response. Requests of the server are dropped.

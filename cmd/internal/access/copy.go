@@ -30,6 +30,7 @@ type copier struct {
 type account struct {
 	protocol.UserInfo
 	policies []protocol.PolicyInfo
+	cluster  string // the name of its cluster, if a rule needs that
 }
 
 // copiedUser is one entry in the output of raftmq acl copy.
@@ -39,6 +40,9 @@ type copiedUser struct {
 	Result     string `json:"result"` // created, exists, kept or failed
 	RulesAdded int    `json:"rules_added"`
 	Note       string `json:"note,omitempty"`
+
+	Differences []difference `json:"differences,omitempty"` // in its rights, after the copy
+	LeftOut     []string     `json:"left_out,omitempty"`    // the resources of its rules for other clusters
 }
 
 func newCopy(env command.Environment) *cobra.Command {
@@ -52,6 +56,9 @@ func newCopy(env command.Environment) *cobra.Command {
 The command replaces nothing. A user who exists with the same password, type and status gets the rules for the
 resources for which it has none. Your own user, and any other existing one, is kept as it is and gets no rules.
 To replace a user, delete it first.
+
+Rules for the old cluster's name get the name of this one. Warnings say what each user may then do in only one of
+the two clusters, and name the users that only this cluster has.
 
 RocketMQ sends the passwords as plain text, so use --from-tls-ca on a network that you do not trust.`,
 		Example: "  raftmq acl copy --from 10.0.0.1:10911 --from-access-key rocketmq --from-secret-key-file old.password",
@@ -78,6 +85,7 @@ func (c *copier) run(cmd *cobra.Command, names []string) error {
 	}
 
 	results := []copiedUser{}
+	var onlyHere []string
 	err = c.Connect(func(to *client.Client) (failures error) {
 		for _, a := range accounts {
 			result := copiedUser{User: a.Username, Type: a.UserType}
@@ -91,10 +99,14 @@ func (c *copier) run(cmd *cobra.Command, names []string) error {
 				break // the others would fail too
 			}
 		}
+		if len(names) == 0 && failures == nil {
+			onlyHere, failures = c.otherUsers(cmd.Context(), to, accounts, caller.AccessKey)
+		}
 		return failures
 	})
 
 	printCopied(cmd.OutOrStdout(), results)
+	warnOfDifferences(cmd.ErrOrStderr(), results, onlyHere)
 	return errors.Join(err, command.PrintJSON(cmd, results))
 }
 
@@ -132,6 +144,12 @@ func (c *copier) fetch(cmd *cobra.Command, names []string) ([]account, error) {
 		err = fmt.Errorf("%w\n--from must name a broker of RocketMQ 5.3 or later, not a NameServer; for plain_acl.yml, use raftmq acl import", err)
 	case client.IsCode(err, protocol.NoPermission):
 		err = fmt.Errorf("%w\n--from-access-key and --from-secret-key-file must name a super user of the old cluster", err)
+	case err == nil && slices.ContainsFunc(accounts, account.namesCluster):
+		var cluster string
+		cluster, err = clusterOfBroker(ctx, old, c.from)
+		for i := range accounts {
+			accounts[i].cluster = cluster
+		}
 	}
 	return accounts, err
 }
@@ -166,7 +184,7 @@ func readAccounts(ctx context.Context, broker admin.Leader, names []string, warn
 		if u.Password == "" {
 			return nil, fmt.Errorf("the broker does not return the password of %q; if it is raftmq, use raftmq export and raftmq apply", u.Username)
 		}
-		accounts = append(accounts, account{u, policies[admin.UserSubject+u.Username]})
+		accounts = append(accounts, account{UserInfo: u, policies: policies[admin.UserSubject+u.Username]})
 	}
 	return accounts, nil
 }
@@ -190,6 +208,13 @@ func (c *copier) copyAccount(ctx context.Context, to *client.Client, a account, 
 	if err != nil {
 		return err
 	}
+	cluster, err := l.clusterName(ctx)
+	if err != nil {
+		return err
+	}
+	if cluster == "" && a.namesCluster() {
+		return command.Usagef("its rules name a cluster, and the NameServers have several; add --cluster")
+	}
 
 	result.Result = "kept"
 	if exists && isCaller {
@@ -207,27 +232,57 @@ func (c *copier) copyAccount(ctx context.Context, to *client.Client, a account, 
 		result.Result = "exists"
 	}
 
-	missing, added, kept := missingRules(a.policies, present)
+	var wanted []protocol.PolicyInfo
+	wanted, result.LeftOut = a.policiesFor(cluster)
+	missing, added, kept := missingRules(wanted, present)
 	if kept > 0 {
 		result.Note = fmt.Sprintf("it keeps its rules for %d of the resources", kept)
 	}
-	if added == 0 {
-		return nil
-	}
-	info := protocol.ACLInfo{Subject: admin.UserSubject + a.Username, Policies: missing}
-	if err := l.change(ctx, admin.Request(protocol.CodeAuthCreateACL, &protocol.ACLHeader{Subject: info.Subject}, info.Encode())); err != nil {
-		return fmt.Errorf("it exists now, but its rules were not copied: %w", err)
+	if added > 0 {
+		info := protocol.ACLInfo{Subject: admin.UserSubject + a.Username, Policies: missing}
+		if err := l.change(ctx, admin.Request(protocol.CodeAuthCreateACL, &protocol.ACLHeader{Subject: info.Subject}, info.Encode())); err != nil {
+			return fmt.Errorf("it exists now, but its rules were not copied: %w", err)
+		}
 	}
 	result.RulesAdded = added
+
+	if !strings.EqualFold(a.UserType, "Super") {
+		both := rights{theirs: parseRules(a.policies, a.cluster), ours: parseRules(slices.Concat(present, missing), cluster)}
+		result.Differences = both.differences()
+	}
 	return nil
+}
+
+// otherUsers returns the users of this cluster that the old one does not have, except for the caller.
+func (c *copier) otherUsers(ctx context.Context, to *client.Client, old []account, caller string) (names []string, _ error) {
+	ctx, cancel := command.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	all, err := admin.Registered(ctx, to, c.cluster)
+	if err != nil {
+		return nil, err
+	}
+	err = all.Each(ctx, func(ctx context.Context, leader admin.Leader) error {
+		var users protocol.UserList
+		err := leader.Query(ctx, protocol.CodeAuthListUser, &protocol.UserListHeader{}, &users)
+		for _, u := range users {
+			if u.Username != caller && !slices.ContainsFunc(old, func(a account) bool { return a.Username == u.Username }) {
+				names = append(names, u.Username)
+			}
+		}
+		return err
+	}).Err()
+	if client.IsCode(err, protocol.NoPermission) { // the copy itself needs no such right
+		err = nil
+	}
+	slices.Sort(names)
+	return slices.Compact(names), err
 }
 
 // ruleKey identifies a rule of a user.
 type ruleKey struct{ policyType, resource string }
 
-// account reports whether any broker group has a user, and which rules.
-func (l *leaders) account(ctx context.Context, name string) (exists bool, rules map[ruleKey]bool, err error) {
-	rules = map[ruleKey]bool{}
+// account reports whether any broker group has a user, and with which rules.
+func (l *leaders) account(ctx context.Context, name string) (exists bool, policies []protocol.PolicyInfo, err error) {
 	err = l.Each(ctx, func(ctx context.Context, leader admin.Leader) error {
 		if has, err := admin.HasUser(ctx, leader, name); err != nil || !has {
 			return err
@@ -236,18 +291,21 @@ func (l *leaders) account(ctx context.Context, name string) (exists bool, rules 
 
 		var info protocol.ACLInfo
 		err := leader.Query(ctx, protocol.CodeAuthGetACL, &protocol.ACLHeader{Subject: admin.UserSubject + name}, &info)
-		for _, p := range info.Policies {
-			for _, e := range p.Entries {
-				rules[ruleKey{p.PolicyType, e.Resource}] = true
-			}
-		}
+		more, _, _ := missingRules(info.Policies, policies)
+		policies = append(policies, more...)
 		return err
 	}).Err()
-	return exists, rules, err
+	return exists, policies, err
 }
 
 // missingRules returns the wanted rules that replace no present one, and counts them and the others.
-func missingRules(wanted []protocol.PolicyInfo, present map[ruleKey]bool) (missing []protocol.PolicyInfo, added, kept int) {
+func missingRules(wanted, policies []protocol.PolicyInfo) (missing []protocol.PolicyInfo, added, kept int) {
+	present := map[ruleKey]bool{}
+	for _, p := range policies {
+		for _, e := range p.Entries {
+			present[ruleKey{p.PolicyType, e.Resource}] = true
+		}
+	}
 	for _, p := range wanted {
 		entries := slices.DeleteFunc(slices.Clone(p.Entries), func(e protocol.PolicyEntryInfo) bool { return present[ruleKey{p.PolicyType, e.Resource}] })
 		added += len(entries)
@@ -265,4 +323,32 @@ func printCopied(out io.Writer, results []copiedUser) {
 		rows = append(rows, []string{r.User, r.Type, r.Result, strconv.Itoa(r.RulesAdded), command.OrDash(r.Note)})
 	}
 	command.Table(out, rows)
+}
+
+// warnOfDifferences has a line for each user and direction, and one for what RocketMQ checks less for all users.
+func warnOfDifferences(out io.Writer, results []copiedUser, onlyHere []string) {
+	warn := func(format, user string, list []string, separator string) {
+		if len(list) > 0 {
+			fmt.Fprintln(out, "warning:", command.Plain(strings.Replace(format, "USER", user, 1)+strings.Join(list, separator)))
+		}
+	}
+	var unchecked []string
+	for _, r := range results {
+		var more, less []string
+		for _, d := range r.Differences {
+			switch {
+			case d.AllowsMore:
+				more = append(more, d.String())
+			case !d.isUnchecked:
+				less = append(less, d.String())
+			case !slices.Contains(unchecked, d.What):
+				unchecked = append(unchecked, d.What)
+			}
+		}
+		warn("only here may user USER ", r.User, more, "; ")
+		warn("only in RocketMQ may user USER ", r.User, less, "; ")
+		warn("user USER has rules for other clusters, which are left out: ", r.User, r.LeftOut, ", ")
+	}
+	warn("RocketMQ checks fewer rules than this cluster before it lets users ", "", unchecked, "; ")
+	warn("only this cluster has the users ", "", onlyHere, ", ")
 }
