@@ -39,7 +39,7 @@ func (s *consumer) Complete(ctx context.Context, settings *pb.Settings) {
 		subscription.LiteSubscriptionQuota = proto.Int32(int32(topicattr.LiteGroupOf(group.Attributes).Quota))
 		subscription.MaxLiteTopicSize = proto.Int32(topicattr.LiteNameBytesMax)
 	}
-	settings.BackoffPolicy = retryPolicy(&group, s.isNode(settings)) // Node understands no other policy than an exponential one
+	settings.BackoffPolicy = s.retryPolicyFor(&group, settings)
 	s.instance.join(joining, subscription.GetGroup().GetName())
 }
 
@@ -85,9 +85,32 @@ func nodeRetryDelay(group *protocol.SubscriptionGroupConfig, delivery int) time.
 		delays := own.Customized.Next
 		return time.Duration(delays[min(delivery, len(delays))-1]) * time.Millisecond
 	}
-	policy := retryPolicy(group, true).GetExponentialBackoff()
+	return exponentialDelay(retryPolicy(group, true).GetExponentialBackoff(), delivery)
+}
+
+func exponentialDelay(policy *pb.ExponentialBackoff, delivery int) time.Duration {
 	delay := policy.GetInitial().AsDuration().Seconds() * math.Pow(float64(policy.GetMultiplier()), float64(delivery-1))
 	return time.Duration(min(delay, policy.GetMax().AsDuration().Seconds()) * float64(time.Second))
+}
+
+// listedDelaysMax bounds the list that stands for an exponential policy. Clients repeat its last delay.
+const listedDelaysMax = 256
+
+// retryPolicyFor returns the consumer group's policy in a form that the client understands.
+func (s *consumer) retryPolicyFor(group *protocol.SubscriptionGroupConfig, settings *pb.Settings) *pb.RetryPolicy {
+	policy := retryPolicy(group, s.isNode(settings)) // Node understands no list
+	switch e := policy.GetExponentialBackoff(); {
+	case e != nil && s.Language == protocol.Python: // its consumers understand nothing but a list
+		delays := make([]int64, min(max(policy.MaxAttempts, 1), listedDelaysMax))
+		for i := range delays {
+			delays[i] = exponentialDelay(e, i+1).Milliseconds()
+		}
+		policy.Strategy = customized(delays)
+	case e != nil && settings.GetSubscription().GetFifo() && s.takesSecondsForMilliseconds(settings): // no broker sees its retries
+		e.Initial = &durationpb.Duration{Seconds: e.Initial.AsDuration().Milliseconds()}
+		e.Max = &durationpb.Duration{Seconds: e.Max.AsDuration().Milliseconds()}
+	}
+	return policy
 }
 
 // retryPolicy says when a push consumer gets a message again that it could not consume.
