@@ -58,8 +58,7 @@ func (c connection) files(environ []string) tlsport.Files {
 // dialer returns how a command reaches NameServers and brokers; nil stands for plain TCP.
 func (c connection) dialer(environ []string) (machine.Dialer, error) {
 	dial, err := c.tlsDialer(environ)
-	shortcut, found := invocation.FindShortcut(environ)
-	if err != nil || !found {
+	if err != nil || !invocation.InContainer(environ) {
 		return dial, err
 	}
 
@@ -67,10 +66,7 @@ func (c connection) dialer(environ []string) (machine.Dialer, error) {
 		dial = new(plainDialer).dial
 	}
 	return func(ctx context.Context, address string) (net.Conn, error) {
-		if address == shortcut.Advertised {
-			address = shortcut.Inside
-		}
-		return dial(ctx, address)
+		return dial(ctx, invocation.FollowShortcut(environ, address))
 	}, nil
 }
 

@@ -57,8 +57,11 @@ func TestCommandsInsideTheContainerReachItsBroker(t *testing.T) {
 		}
 
 		withdraw := invocation.Shortcut{Advertised: peer.Client, Inside: o.insideAddress()}.Publish(c.environ)
-		dial, err := command.DialerFor(&base, c.environ)
-		withdraw()
+		var second []string // a container that shares only the network
+		if c.environ != nil {
+			second = []string{"RAFTMQ_HEALTH_DIR=" + t.TempDir()}
+		}
+		dial, err := command.DialerFor(&base, second)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -69,6 +72,7 @@ func TestCommandsInsideTheContainerReachItsBroker(t *testing.T) {
 				t.Errorf("%+v: for %s, a command dials %v", c, address, dialled)
 			}
 		}
+		withdraw()
 	}
 }
 
