@@ -54,6 +54,7 @@ func (a advisor) warnOf(c *Config) {
 		}
 		a.warnOfSecret("broker."+b.Name+".raft.secret", b.Raft.Secret, b.Raft.SecretFile)
 	}
+	a.warnOfLoopback(c)
 	a.warnOfPath("data_dir", c.DataDir)
 	a.warnOfSecret("namesrv.secret", c.Namesrv.Secret, c.Namesrv.SecretFile)
 	a.warnOfSecret("admin.token", c.Admin.Token, c.Admin.TokenFile)
