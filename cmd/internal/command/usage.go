@@ -35,7 +35,7 @@ func Usage(check cobra.PositionalArgs) cobra.PositionalArgs {
 func wrongArguments(cmd *cobra.Command, args []string, check cobra.PositionalArgs) string {
 	for n := len(args) - 1; n >= 0; n-- {
 		if check(cmd, args[:n]) == nil {
-			return fmt.Sprintf("unexpected argument %q", args[n])
+			return fmt.Sprintf("unexpected argument %q%s", args[n], configHint(cmd))
 		}
 	}
 	names := argumentNames(cmd)
@@ -49,6 +49,15 @@ func wrongArguments(cmd *cobra.Command, args []string, check cobra.PositionalArg
 		return "missing arguments " + strings.Join(names[len(args):n], " ")
 	}
 	return "wrong number of arguments"
+}
+
+// configHint is for a command in which -c is a switch, as it is in RocketMQ's benchmark, and not the cluster file.
+func configHint(cmd *cobra.Command) string {
+	c := cmd.Flags().ShorthandLookup("c")
+	if c == nil || !c.Changed || c.NoOptDefVal == "" || cmd.Flags().Lookup("config") == nil {
+		return ""
+	}
+	return "; here -c is --" + c.Name + ", so give a cluster file with --config"
 }
 
 // argumentNames returns the positional arguments in the command's usage line, which come before its flags.
