@@ -91,6 +91,9 @@ func (a *Admin) onLeaders(ctx context.Context, cluster string, do func(addr stri
 	if name := a.client.opts.Broker; len(brokers) == 0 && name != "" {
 		return ObjectBrokerGroup.NotFound(name, fmt.Errorf("%w: no broker group %s is registered", ErrNoRoute, name))
 	}
+	if len(brokers) == 0 && cluster == "" {
+		return fmt.Errorf("%w: no broker is registered; raftmq cluster status says why, and a new cluster may need raftmq cluster init", ErrNoRoute)
+	}
 	if len(brokers) == 0 {
 		return fmt.Errorf("%w: no broker of cluster %q is registered", ErrNoRoute, cluster)
 	}

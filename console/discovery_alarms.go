@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/raftmq/raftmq/broker"
@@ -15,13 +16,24 @@ import (
 // groups, backups and disk trends.
 func (c *Nodes) Verdict() health.Report { return health.NewReport(health.Merge(c.findings())) }
 
+// Problems is Unhealthy with the findings of one cause below a line for that cause.
+func (c *Nodes) Problems() []string { return c.detailedVerdict().Problems() }
+
+// detailedVerdict adds what the ports that refused have asked for.
+func (c *Nodes) detailedVerdict() health.Report {
+	verdict := c.Verdict()
+	for i, f := range verdict.Findings {
+		if err := c.failures[f.Params["address"]]; err != nil && f.Detail == "" {
+			verdict.Findings[i].Detail = err.Error()
+		}
+	}
+	return verdict
+}
+
 // Unhealthy has a line for each finding that fails the verdict.
 func (c *Nodes) Unhealthy() []string {
 	lines := []string{}
-	for _, f := range c.Verdict().Failures() {
-		if err := c.failures[f.Params["address"]]; err != nil && f.Detail == "" { // what a port that refused has asked for
-			f.Detail = err.Error()
-		}
+	for _, f := range c.detailedVerdict().Failures() {
 		lines = append(lines, f.String())
 	}
 	return lines
@@ -141,6 +153,7 @@ func (c *Nodes) facts(group string) health.Group {
 		if m == c.Leader(group) {
 			g.Leader = &facts
 		}
+		g.AwaitsInit = g.AwaitsInit || strings.HasSuffix(m.Waiting, "run raftmq cluster init")
 		g.Members, g.Expected = append(g.Members, facts), max(g.Expected, len(m.Peers))
 	}
 

@@ -14,6 +14,7 @@ type Group struct {
 	Name         string
 	Leader       *Member  // the leader with the highest term among Members, or nil
 	LeaderHidden bool     // the members know a leader, but its admin port is unknown
+	AwaitsInit   bool     // a member waits for raftmq cluster init
 	Members      []Member // those whose admin port responded
 	Peers        []Peer   // the Raft configuration
 	Expected     int      // the number of members that the broker group is meant to have
@@ -74,13 +75,17 @@ func checkLeader(g *Group) []Finding {
 	switch l := g.Leader; {
 	case l == nil && g.LeaderHidden:
 	case l == nil || (!l.Serving && !l.isOutranked()):
-		return []Finding{NoLeader.Find("group", g.Name)}
+		f := NoLeader.Find("group", g.Name)
+		f.awaitsInit = g.AwaitsInit
+		return []Finding{f}
 	case len(l.NameServers) > 0 && !l.isRegistered(), l.isOutranked():
 		var reasons []string
 		for _, address := range slices.Sorted(maps.Keys(l.NameServers)) {
 			reasons = append(reasons, address+": "+l.NameServers[address])
 		}
-		return []Finding{Unregistered.Find("node", l.Node, "group", g.Name).withDetail(strings.Join(reasons, "; "))}
+		f := Unregistered.Find("node", l.Node, "group", g.Name).withDetail(strings.Join(reasons, "; "))
+		f.lacksNameServer = !l.isOutranked()
+		return []Finding{f}
 	}
 	return nil
 }

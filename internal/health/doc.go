@@ -9,7 +9,7 @@
 // rules.go lists each [Rule] with its severity, its texts and its Prometheus alert, and has the [Thresholds].
 // check_nodes.go judges the members of a broker group, check_consumers.go its consumer groups, and check_storage.go its
 // backups and disk trends. finding.go orders findings into a [Report], and merge.go joins those that several broker
-// groups have in common.
+// groups have in common. causes.go names what several findings follow from.
 //
 // # Invariants
 //

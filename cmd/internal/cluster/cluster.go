@@ -86,6 +86,7 @@ func (o *clusterStatusCommand) once(cmd *cobra.Command) error {
 		f.Awaited = nil
 	}
 	tables := func() {
+		fmt.Fprint(cmd.ErrOrStderr(), command.Headline(f))
 		command.Table(cmd.OutOrStdout(), statusTable(f), optionalColumns(f.Members)...)
 		printFloating(cmd.OutOrStdout(), f.Floating)
 	}
@@ -93,7 +94,7 @@ func (o *clusterStatusCommand) once(cmd *cobra.Command) error {
 		return err
 	}
 	fmt.Fprint(cmd.ErrOrStderr(), operationsNotice(f))
-	if wrong := f.Unhealthy(); len(wrong) > 0 {
+	if wrong := f.Problems(); len(wrong) > 0 {
 		return command.Unhealthyf("%s", strings.Join(wrong, "\n       "))
 	}
 	if o.admin.Group == "" {

@@ -126,3 +126,11 @@ func (a *Admin) unanswered(f *console.Nodes) error {
 	}
 	return fmt.Errorf("no admin port answers:\n  %s\nspecify one with --admin HOST:PORT, a cluster file with -c, or a dev cluster with --dir", strings.Join(f.Silent, "\n  "))
 }
+
+// Headline returns the lines with which a command's output begins: the cluster's first problem, and what to do.
+func Headline(f *console.Nodes) (lines string) {
+	for line := range strings.Lines(f.Verdict().Headline()) {
+		lines += Readable(strings.TrimSuffix(line, "\n")) + "\n"
+	}
+	return lines
+}

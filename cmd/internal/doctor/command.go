@@ -82,6 +82,7 @@ func examine(cmd *cobra.Command, env command.Environment, admin *command.Admin, 
 		if err != nil {
 			return nil, err
 		}
+		printCause(cmd, found)
 		running(cmd.Context(), &r, found, found.Ports(), nil)
 		accessControl(cmd.Context(), &r, found)
 		reserveTimes(cmd.Context(), &r, found)
@@ -144,11 +145,13 @@ func examine(cmd *cobra.Command, env command.Environment, admin *command.Admin, 
 		}
 	}
 
+	printCause(cmd, found)
 	running(cmd.Context(), &r, found, ports, away)
 	accessControl(cmd.Context(), &r, found)
 	reserveTimes(cmd.Context(), &r, found)
 	heldLevel(&r, uint32(c.FeatureLevelMax), found)
 	bootstrap(&r, &c.Config)
+	whenFull(&r, c)
 
 	seen.askSettings(cmd.Context(), &r, found)
 	seen.drift(&r, c.WithLayout(nil).Settings())
@@ -158,6 +161,13 @@ func examine(cmd *cobra.Command, env command.Environment, admin *command.Admin, 
 	exposure(&r, &c.Config, seen)
 	privateFiles(&r, vfs.OS(), &c.Config, file, nodes, env.Environ)
 	return r, nil
+}
+
+// printCause begins the output with what several of the findings follow from.
+func printCause(cmd *cobra.Command, found *console.Nodes) {
+	if !command.IsJSON(cmd) && len(found.Verdict().Causes) > 0 {
+		fmt.Fprint(cmd.ErrOrStderr(), command.Headline(found))
+	}
 }
 
 // find looks for the process that runs the node.

@@ -1,0 +1,76 @@
+package health
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestOneCauseIsOneProblem(t *testing.T) {
+	// cluster returns three broker groups on n0 to n2, after change has altered each.
+	cluster := func(change func(*Group)) (groups []Group) {
+		for _, name := range []string{"a", "b", "c"} {
+			g := Group{Name: name, Expected: 3}
+			for _, node := range []string{"n0", "n1", "n2"} {
+				g.Members = append(g.Members, Member{Node: node, Serving: true, NameServers: map[string]string{"ns:9876": "ok"}})
+				g.Peers = append(g.Peers, Peer{Node: node, Voter: true})
+			}
+			g.Leader = &g.Members[0]
+			change(&g)
+			groups = append(groups, g)
+		}
+		return groups
+	}
+	twoDown := func(g *Group) { g.Leader, g.Members, g.Peers[1].Down, g.Peers[2].Down = nil, g.Members[:1], true, true }
+
+	for name, c := range map[string]struct {
+		change func(*Group)
+		want   []string // the beginning of each problem
+	}{
+		"healthy":  {func(*Group) {}, nil},
+		"one down": {func(g *Group) { g.Members, g.Peers[2].Down = g.Members[:2], true }, []string{"n2 is down"}},
+		"two down": {twoDown, []string{"n1 and n2 are down, so nothing can be sent to a, b and c. Start n1 and n2"}},
+		"two down and a full disk": {
+			func(g *Group) { twoDown(g); g.Members[0].DiskFull = "full" },
+			[]string{"n1 and n2 are down", "The disk of n0 is full"},
+		},
+		"an election elsewhere": {
+			func(g *Group) {
+				g.Leader = nil
+				if g.Name == "a" {
+					twoDown(g)
+				}
+			},
+			[]string{"n1 and n2 are down, so nothing can be sent to a.", "b has no leader", "c has no leader"},
+		},
+		"another secret": {
+			func(g *Group) {
+				g.Peers[2].CutOff, g.Members[2].CredentialErrors = true, map[string]string{"n0": "refused", "n1": "refused"}
+			},
+			[]string{"The secrets or the certificates of n2 "},
+		},
+		"no cluster init": {
+			func(g *Group) { g.Leader, g.Peers, g.AwaitsInit = nil, nil, g.Name == "a" },
+			[]string{"The cluster has not been initialized"},
+		},
+		"no NameServer": {
+			func(g *Group) { g.Leader.NameServers["ns:9876"] = "connection refused" },
+			[]string{"No NameServer has registered a, b and c"},
+		},
+	} {
+		report := NewReport(Merge(CheckNodes(cluster(c.change))))
+		lines := report.Problems()
+		problems := slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return strings.HasPrefix(line, "- ") })
+		if !slices.EqualFunc(problems, c.want, strings.HasPrefix) {
+			t.Errorf("%s: the problems are %q, want %q", name, problems, c.want)
+		}
+		for _, f := range report.Failures() {
+			if !strings.Contains(strings.Join(lines, "\n"), f.Summary) {
+				t.Errorf("%s: %q is not shown", name, f.Summary)
+			}
+		}
+		if first, _, _ := strings.Cut(report.Headline(), "\n"); (first == "") != (len(lines) == 0) || (first != "" && !strings.HasPrefix(lines[0], first)) {
+			t.Errorf("%s: the headline is %q", name, first)
+		}
+	}
+}
