@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -51,6 +52,7 @@ type consumerTotal struct {
 	Contradicts bool           `json:"contradicts,omitempty"` // in any
 	Clients     int            `json:"clients"`               // the most in one, because a client connects to several
 	Lag         int64          `json:"lag"`
+	LagSeconds  int64          `json:"lag_seconds,omitempty"` // the most in one
 	Retries     int64          `json:"retries"`
 	Backlog     offset.Backlog `json:"backlog"`
 	RateOut     float32        `json:"rate_out"`
@@ -109,6 +111,9 @@ func (h *summaryHandler) localTotals(m Member, c *caller) (all groupTotals) {
 			total.Backlog = samples[0].Backlog
 			for _, p := range samples[0].Topics {
 				total.Lag += p.Lag
+				if p.Lag > 0 && !p.Oldest.IsZero() {
+					total.LagSeconds = max(total.LagSeconds, int64(time.Since(p.Oldest).Seconds()))
+				}
 			}
 		}
 		all.consumers = append(all.consumers, total)
@@ -152,6 +157,7 @@ func sumGroups(groups []string, parts []groupTotals) (s summary) {
 		sum.Clients = max(sum.Clients, c.Clients)
 		sum.Backlog = sum.Backlog.Plus(c.Backlog)
 		sum.Lag += c.Lag
+		sum.LagSeconds = max(sum.LagSeconds, c.LagSeconds)
 		sum.Retries += c.Retries
 		sum.RateOut += c.RateOut
 	})

@@ -15,6 +15,7 @@
 //
 // main.tsx has the navigation and picks the page for an address. src/pages has the pages and their dialogs, and src/ui
 // the components that they share: table, chart, forms and layout. api.ts sends requests and streams live updates.
+// status.tsx shows the cluster's health on every page.
 // src/words has all texts in English and Chinese, and style.css all styles.
 //
 // # Invariants

@@ -1,15 +1,16 @@
 // Health findings: what is wrong, what it means and what to do. The server applies the rules.
+import type { ComponentChildren } from "preact";
 import { useContext, useEffect, useState } from "preact/hooks";
 import type { State } from "./api";
 import { merged, type Parts, useLink, useShown, useWatchShown } from "./group";
 import { fold } from "./merge";
 import { useAddress, withParameter } from "./route";
 import { CurrentLanguage, fill, useFormat, useText } from "./text";
-import type { Finding, Health } from "./types";
+import type { Finding, Health, HealthCause } from "./types";
 import { shellWords } from "./ui/command";
 import { Icon } from "./ui/icons";
 import { Badge } from "./ui/layout";
-import { findingsInChinese, phrasesInChinese } from "./words/findings";
+import { causesInChinese, findingsInChinese, phrasesInChinese } from "./words/findings";
 
 const thresholds = ["idle", "behind", "growth", "growth_window", "backup_age", "disk_window", "disk_horizon", "dead_letter_window"];
 
@@ -56,24 +57,25 @@ export function HealthBadge(props: { of: State<Health>; groupsOnly: boolean }) {
 
 const collapsedMax = 4;
 
-/** Findings lists findings, the critical ones first. omitted counts those that the server left out. */
-export function Findings(props: { of: Finding[]; omitted?: Record<string, number>; linked?: boolean }) {
+/** Findings lists causes with their findings, and then the other findings, the critical ones first. omitted counts those that the server left out. */
+export function Findings(props: { of: Finding[]; causes?: HealthCause[]; omitted?: Record<string, number>; linked?: boolean }) {
   const t = useText();
   const [expanded, setExpanded] = useState(false);
-  const findings = props.of;
+  const { of: findings, causes = [] } = props;
   if (findings.length === 0) return null;
+  const explained = causes.flatMap((cause) => cause.explains);
+  const problems = [
+    ...causes.map((cause) => <CauseItem of={cause} findings={cause.explains.map((i) => findings[i])} />),
+    ...findings.filter((_, i) => !explained.includes(i)).map((finding) => <FindingItem of={finding} linked={props.linked} />),
+  ];
   const omitted = Object.values(props.omitted ?? {}).reduce((sum, n) => sum + n, 0);
-  const collapsible = findings.length > collapsedMax;
+  const collapsible = problems.length > collapsedMax;
   return (
     <section class="card findings">
       <header class={findings[0].severity} aria-live="polite">
-        <h2>{t("problems", { n: findings.length + omitted })}</h2>
+        <h2>{t("problems", { n: problems.length + omitted })}</h2>
       </header>
-      <ul>
-        {(expanded ? findings : findings.slice(0, collapsedMax)).map((finding) => (
-          <FindingItem of={finding} linked={props.linked} />
-        ))}
-      </ul>
+      <ul>{expanded ? problems : problems.slice(0, collapsedMax)}</ul>
       {(collapsible || omitted > 0) && (
         <footer>
           {collapsible && <button type="button" class="link" aria-expanded={expanded} onClick={() => setExpanded(!expanded)}>{t(expanded ? "showFewer" : "showAll")}</button>}
@@ -94,29 +96,71 @@ function withCommands(text: string, argument = "") {
   });
 }
 
+/** useProblemText returns a function that says, in the page's language, what is wrong and what to do. */
+export function useProblemText(): (of: Finding | HealthCause) => string[] {
+  const f = useFormat();
+  const language = useContext(CurrentLanguage);
+  return (of) => {
+    const { id, params = {} } = of;
+    const chinese = language === "zh" && ("explains" in of ? causesInChinese : findingsInChinese)[id];
+    const values = {
+      ...params, lag: Number(params.lag), growth: Number(params.growth), count: Number(params.count), hours: Number(params.hours),
+      seconds: f.duration(Number(params.seconds)), free_bytes: f.bytes(Number(params.free_bytes)),
+      seconds_left: f.duration(Number(params.seconds_left ?? Number(params.hours) * 3600)), // releases before 0.8 give only hours
+      cost: phrasesInChinese[params.cost ?? "oldest"], holder: phrasesInChinese[params.holder],
+    };
+    return chinese ? chinese.map((text) => fill(text, values)) : [of.summary, of.action];
+  };
+}
+
+function Problem(props: { severity: Finding["severity"]; summary: string; children: ComponentChildren }) {
+  const t = useText();
+  return (
+    <>
+      <Icon name={props.severity} />
+      <div>
+        <h3>
+          <span class="unseen">{t(props.severity)}: </span>
+          {props.summary}
+        </h3>
+        {props.children}
+      </div>
+    </>
+  );
+}
+
+function CauseItem(props: { of: HealthCause; findings: Finding[] }) {
+  const t = useText();
+  const text = useProblemText();
+  const [summary, action] = text(props.of);
+  const { severity } = props.findings[0];
+  return (
+    <li class={severity} data-cause={props.of.id}>
+      <Problem severity={severity} summary={summary}>
+        <p>{withCommands(action)}</p>
+        <details class="note">
+          <summary>{t("consequences", { n: props.findings.length })}</summary>
+          {props.findings.map((finding) => (
+            <p data-finding={finding.id}>
+              {text(finding)[0]} {finding.detail && <code>{finding.detail}</code>}
+            </p>
+          ))}
+        </details>
+      </Problem>
+    </li>
+  );
+}
+
 function FindingItem(props: { of: Finding; linked?: boolean }) {
   const t = useText();
-  const f = useFormat();
   const link = useLink();
   const { id, severity, detail, params = {} } = props.of;
-  const chinese = useContext(CurrentLanguage) === "zh" && findingsInChinese[id];
-  const values = {
-    ...params, lag: Number(params.lag), growth: Number(params.growth), count: Number(params.count), hours: Number(params.hours),
-    seconds: f.duration(Number(params.seconds)), free_bytes: f.bytes(Number(params.free_bytes)),
-    seconds_left: f.duration(Number(params.seconds_left ?? Number(params.hours) * 3600)), // releases before 0.8 give only hours
-    cost: phrasesInChinese[params.cost ?? "oldest"], holder: phrasesInChinese[params.holder],
-  };
-  const [summary, action] = chinese ? chinese.map((text) => fill(text, values)) : [props.of.summary, props.of.action];
+  const [summary, action] = useProblemText()(props.of);
   const { consumer, node } = params;
   const group = params.group?.split(", ")[0]; // a merged finding has several
   return (
     <li class={severity} data-finding={id}>
-      <Icon name={severity} />
-      <div>
-        <h3>
-          <span class="unseen">{t(severity)}: </span>
-          {summary}
-        </h3>
+      <Problem severity={severity} summary={summary}>
         <p>{withCommands(action, consumer ?? node)}</p>
         {detail && (
           <details class="note">
@@ -124,7 +168,7 @@ function FindingItem(props: { of: Finding; linked?: boolean }) {
             <code>{detail}</code>
           </details>
         )}
-      </div>
+      </Problem>
       {props.linked && consumer && <a href={withParameter(link("groups", consumer, group), "tab", id === "dead_letters" ? "dead-letters" : "")}>{t("viewGroup")}</a>}
       {props.linked && !consumer && node && <a href={link("nodes", node, group)}>{t("viewNode")}</a>}
     </li>

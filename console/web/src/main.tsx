@@ -23,6 +23,7 @@ import { TopicsPage } from "./pages/topics";
 import { UsersPage } from "./pages/users";
 import { go, links, parts, useAddress, withParameter } from "./route";
 import { SignIn } from "./signin";
+import { ClusterHealth, HealthLink, OutageNotice, usePolledHealth } from "./status";
 import { CurrentLanguage, type Language, preferredLanguage, type TextKey, useText } from "./text";
 import { restoreTheme, toggleTheme, useDark } from "./theme";
 import { Dialog, DialogButton } from "./ui/forms";
@@ -93,6 +94,7 @@ function Shell(props: { toggleLanguage: () => void }) {
   const locked = failure !== undefined && needsLogin(failure);
   const [menuOpen, setMenuOpen] = useState(false);
   useEffect(() => setMenuOpen(false), [address.pathname]);
+  const health = usePolledHealth(session !== undefined && path !== ""); // the overview has its own
   const all = session?.groups ?? [];
   const asked = address.searchParams.get("group") ?? "";
   const together = all.length > 1 && all.length <= shownMax;
@@ -101,57 +103,61 @@ function Shell(props: { toggleLanguage: () => void }) {
   const choose = (group: string) => go(withParameter(path === "messages" ? "/messages" : address.pathname, "group", group));
   return (
     <BrokerGroups.Provider value={{ shown, all }}>
-      {/* biome-ignore lint/a11y/noStaticElementInteractions lint/a11y/useKeyWithClickEvents: delegates the clicks of links, which the Enter key also fires */}
-      <div class="shell" onClick={links}>
-        <a class="skip" href="#content">{t("skip")}</a>
-        <Sidebar current={path} open={menuOpen} />
-        <header class="topbar">
-          <button type="button" class="ghost menu" aria-label={t("showMenu")} aria-expanded={menuOpen} onClick={() => setMenuOpen(!menuOpen)}>
-            <Icon name="menu" />
-          </button>
-          {session ? <QuickJump pages={routes} /> : <span class="push" />}
-          {session && <span class="scope">{[session.cluster, all.length === 1 && chosen].filter((part) => part).join(" / ")}</span>}
-          {all.length > 1 && (
-            <select aria-label={t("brokerGroup")} value={chosen} onChange={(e) => choose(e.currentTarget.value)}>
-              {together && <option value="">{t("allBrokerGroups")}</option>}
-              {[...all].sort().map((g) => (
-                <option value={g}>{g}</option>
-              ))}
-            </select>
-          )}
-          <button type="button" class="ghost" onClick={props.toggleLanguage}>{t("otherLanguage")}</button>
-          <button type="button" class="ghost" onClick={toggleTheme} aria-label={t(dark ? "useLight" : "useDark")} title={t(dark ? "useLight" : "useDark")}>
-            <Icon name={dark ? "sun" : "moon"} />
-          </button>
-          {!locked && (
-            <DialogButton class="ghost" icon={<Icon name="user" />} label={login().user || t(login().token ? "token" : "signIn")}>
-              {(close) => (
-                <Dialog title={t("signIn")} close={close}>
-                  <div class="stack">
-                    <p class="muted">{t("signInHelp")}</p>
-                    <SignIn done={close} />
-                  </div>
-                </Dialog>
-              )}
-            </DialogButton>
-          )}
-        </header>
-        <main id="content" class="stack" tabIndex={-1}>
-          {locked ? (
-            <div class="sign-in stack">
-              <Page title={t("signIn")} description={t(login().user || login().token ? "signInAgain" : "signInRequired")}>
-                <Card>
-                  <SignIn />
-                </Card>
-              </Page>
-            </div>
-          ) : (
-            <ErrorNotice failure={failure} />
-          )}
-          {all.length > shownMax && <Notice tone="info">{t("oneGroupShown", { n: all.length, most: shownMax, group: chosen })}</Notice>}
-          {session && <Content path={path} name={name} key={path + "/" + name + "/" + chosen} />}
-        </main>
-      </div>
+      <ClusterHealth.Provider value={health}>
+        {/* biome-ignore lint/a11y/noStaticElementInteractions lint/a11y/useKeyWithClickEvents: delegates the clicks of links, which the Enter key also fires */}
+        <div class="shell" onClick={links}>
+          <a class="skip" href="#content">{t("skip")}</a>
+          <Sidebar current={path} open={menuOpen} />
+          <header class="topbar">
+            <button type="button" class="ghost menu" aria-label={t("showMenu")} aria-expanded={menuOpen} onClick={() => setMenuOpen(!menuOpen)}>
+              <Icon name="menu" />
+            </button>
+            {session ? <QuickJump pages={routes} /> : <span class="push" />}
+            <HealthLink />
+            {session && <span class="scope">{[session.cluster, all.length === 1 && chosen].filter((part) => part).join(" / ")}</span>}
+            {all.length > 1 && (
+              <select aria-label={t("brokerGroup")} value={chosen} onChange={(e) => choose(e.currentTarget.value)}>
+                {together && <option value="">{t("allBrokerGroups")}</option>}
+                {[...all].sort().map((g) => (
+                  <option value={g}>{g}</option>
+                ))}
+              </select>
+            )}
+            <button type="button" class="ghost" onClick={props.toggleLanguage}>{t("otherLanguage")}</button>
+            <button type="button" class="ghost" onClick={toggleTheme} aria-label={t(dark ? "useLight" : "useDark")} title={t(dark ? "useLight" : "useDark")}>
+              <Icon name={dark ? "sun" : "moon"} />
+            </button>
+            {!locked && (
+              <DialogButton class="ghost" icon={<Icon name="user" />} label={login().user || t(login().token ? "token" : "signIn")}>
+                {(close) => (
+                  <Dialog title={t("signIn")} close={close}>
+                    <div class="stack">
+                      <p class="muted">{t("signInHelp")}</p>
+                      <SignIn done={close} />
+                    </div>
+                  </Dialog>
+                )}
+              </DialogButton>
+            )}
+          </header>
+          <main id="content" class="stack" tabIndex={-1}>
+            {locked ? (
+              <div class="sign-in stack">
+                <Page title={t("signIn")} description={t(login().user || login().token ? "signInAgain" : "signInRequired")}>
+                  <Card>
+                    <SignIn />
+                  </Card>
+                </Page>
+              </div>
+            ) : (
+              <ErrorNotice failure={failure} />
+            )}
+            <OutageNotice />
+            {all.length > shownMax && <Notice tone="info">{t("oneGroupShown", { n: all.length, most: shownMax, group: chosen })}</Notice>}
+            {session && <Content path={path} name={name} key={path + "/" + name + "/" + chosen} />}
+          </main>
+        </div>
+      </ClusterHealth.Provider>
     </BrokerGroups.Provider>
   );
 }

@@ -284,6 +284,7 @@ export interface Waiting {
   first: Held[];
 }
 export interface Access {
+  cluster?: string;
   on: boolean;
   users: User[];
 }
@@ -441,6 +442,7 @@ export interface FloatingAddress {
   owner: string;
 }
 export interface GroupAccess {
+  cluster?: string;
   error?: string;
   group: string;
   on: boolean;
@@ -856,6 +858,7 @@ export interface ConsumerTotal {
   contradicts?: boolean;
   enabled: boolean;
   lag: number;
+  lag_seconds?: number;
   name: string;
   rate_out: number;
   retries: number;
@@ -923,6 +926,15 @@ export interface Trimmed {
   queues: TrimmedQueue[];
   unread?: number;
 }
+export interface HealthCause {
+  action: string;
+  explains: number[];
+  id: string;
+  params: {
+    [k: string]: string;
+  };
+  summary: string;
+}
 export interface Finding {
   action: string;
   detail?: string;
@@ -935,6 +947,7 @@ export interface Finding {
   unhealthy?: boolean;
 }
 export interface Health {
+  causes?: HealthCause[];
   findings: Finding[];
   omitted?: {
     [k: string]: number;

@@ -106,13 +106,14 @@ function Queues(props: { of: InGroup<GroupQueue>[] }) {
   return (
     <Table
       label={t("queues")}
-      rows={[...props.of].sort((a, b) => Number(!!a.retry) - Number(!!b.retry) || a.topic.localeCompare(b.topic))}
+      rows={[...props.of].sort((a, b) => b.lag - a.lag || Number(!!a.retry) - Number(!!b.retry) || a.topic.localeCompare(b.topic))}
       id={(q) => [q.topic, q.brokerGroup, q.queue].join("/")}
       empty={<Empty title={t("noOffsets")} />}
       columns={[
         { name: t("topic"), value: (q) => q.topic, show: (q) => [<a class="clip" href={link("topics", q.topic)}>{q.topic}</a>, " ", q.retry && <Badge>{t("retryQueue")}</Badge>] },
         ...brokerGroup,
         { name: t("queue"), value: (q) => q.queue, kind: "number" },
+        ...optional({ name: t("assignedTo"), value: (q) => q.holder }),
         { name: t("consumerOffset"), value: (q) => q.offset, kind: "number" },
         { name: t("maxOffset"), value: (q) => q.next, kind: "number" },
         { name: t("lag"), value: (q) => q.lag, kind: "number" },
@@ -120,7 +121,6 @@ function Queues(props: { of: InGroup<GroupQueue>[] }) {
         ...optional({ name: t("retrying"), value: (q) => q.backlog?.retrying ?? 0, kind: "number" }),
         ...optional({ name: t("expiredUnread"), value: (q) => q.removed ?? 0, kind: "number" }),
         { name: t("oldestUnconsumed"), value: (q) => q.oldest, show: (q) => <Time of={q.oldest} relative /> },
-        ...optional({ name: t("assignedTo"), value: (q) => q.holder }),
         ...optional({ name: t("assignedSince"), value: (q) => q.held, show: (q) => <Time of={q.held} relative /> }),
         ...optional({ name: t("lockedBy"), value: (q) => q.client }),
       ]}

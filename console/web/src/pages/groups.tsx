@@ -1,7 +1,9 @@
 import { useState } from "preact/hooks";
-import { merged, type Parts, useLink, useWatchShown } from "../group";
+import { now } from "../api";
+import { merged, type Parts, useLink, useShown, useWatchShown } from "../group";
 import { type Merged, backlogOf, mergeGroups } from "../merge";
 import { withParameter } from "../route";
+import { useLeaderless } from "../status";
 import { type TextKey, useFormat, useText } from "../text";
 import type { ConsumerGroup } from "../types";
 import { Command } from "../ui/command";
@@ -63,17 +65,24 @@ export function GroupsPage() {
   );
 }
 
-type GroupActivity = Merged<Pick<ConsumerGroup, "enabled" | "contradicts" | "clients" | "lag" | "retries" | "backlog" | "rate_out">>;
+type GroupActivity = Merged<Pick<ConsumerGroup, "enabled" | "contradicts" | "clients" | "lag" | "retries" | "backlog" | "rate_out" | "lag_seconds"> & { oldest?: string }>;
+
+/** behindSeconds is the age of an unconsumed message from which its consumer group is not shown as active. */
+const behindSeconds = 60;
 
 function status(g: GroupActivity): [TextKey, Tone?] {
   if (!g.enabled) return [g.partlyPaused ? "partlyPaused" : "paused", "warning"];
   if (g.contradicts) return ["inconsistent", "critical"];
+  const age = g.oldest ? (now() - Date.parse(g.oldest)) / 1000 : (g.lag_seconds ?? 0);
+  if (g.clients > 0 && g.lag > 0 && age >= behindSeconds) return ["behind", "warning"];
   if (g.clients > 0 || g.rate_out) return ["active", "ok"];
   return g.lag + backlogOf(g).retrying > 0 ? ["noConsumers", "warning"] : ["idle"];
 }
 
 export function GroupStatus(props: { of: GroupActivity }) {
   const t = useText();
-  const [label, tone] = status(props.of);
+  const shown = useShown();
+  const isStale = useLeaderless().some((group) => shown.includes(group));
+  const [label, tone]: [TextKey, Tone?] = isStale ? ["statusUnknown"] : status(props.of);
   return <Badge tone={tone}>{t(label)}</Badge>;
 }

@@ -50,7 +50,7 @@ export function OverviewPage() {
   return (
     <Page title={t("overview")} badges={<HealthBadge of={health} groupsOnly={health.groupsOnly} />} description={summary.filter((part) => part).join(" · ") || "\u00a0"}>
       <ErrorNotice failure={health.failure} stale={health.value !== undefined} />
-      {health.value && <Findings of={health.value.findings} omitted={health.value.omitted} linked />}
+      {health.value && <Findings of={health.value.findings} causes={health.value.causes} omitted={health.value.omitted} linked />}
       {missing.length > 0 && <Notice tone="warning">{t("summaryIncomplete", { groups: missing.join(", ") })}</Notice>}
       {totals.value?.topics === 0 && missing.length === 0 && (
         <Card>

@@ -19,6 +19,7 @@ export const groups = {
   showSystemGroups: ["Show system groups", "显示系统消费者组"],
 
   active: ["Active", "消费中"],
+  behind: ["Behind", "消费滞后"],
   idle: ["Idle", "空闲"],
   noConsumers: ["No consumers", "无消费者"],
   inconsistent: ["Inconsistent", "订阅不一致"],
