@@ -10,6 +10,7 @@ raftmq accepts what RocketMQ 5.5 accepts, unless that would lose or misread a me
 |---|---|---|
 | A batch marked with 1 | Stores its messages | C++ clients up to 2.2.0 and the Python package rocketmq mark batches so. RocketMQ stores one unreadable message |
 | A delay in a batch | 13 | RocketMQ delivers the messages at once |
+| An empty message in a batch | 13 | Padding behind a batch reads as one. It could not be sent again from the dead letters, because a single message needs a body |
 | A delivery time in the past | Stores a scheduled message, and delivers it at once | The send may repeat one that was scheduled, and de-duplication must find that |
 | A send to the dead-letter queue of an unknown consumer group | 17 | No consumer group would show or resend the message |
 | A pull from a negative offset | 21 with the consumer offset, or else the first message | RocketMQ makes the consumer group read the whole queue again |

@@ -137,16 +137,30 @@ func (a *application) start(t *testing.T, s *site) error {
 	driver := harness.StartDriver(t, cmd, a.deliver)
 
 	a.send = func(bodies []string) error {
-		_, err := driver.Ask(harness.Request{Do: "send", Topic: a.name(), Body: strings.Join(bodies, ";")})
-		return err
+		return ask(driver, harness.Request{Do: "send", Topic: a.name(), Body: strings.Join(bodies, ";")})
 	}
 	if a.frames != nil {
 		a.send = (&framesProducer{dialect: a.frames, nameServer: s.Namesrv, topic: a.name()}).send
 	}
-	if _, err := driver.Ask(harness.Request{Do: "push", Topic: a.name(), Group: a.name(), Filter: "*"}); err != nil {
+	if err := ask(driver, harness.Request{Do: "push", Topic: a.name(), Group: a.name(), Filter: "*"}); err != nil {
 		return err
 	}
 	return harness.Retry(30*time.Second, func() error { return a.send([]string{"first"}) })
+}
+
+// ask keeps a client that hangs from holding up the other rows.
+func ask(driver *harness.Driver, r harness.Request) error {
+	answered := make(chan error, 1)
+	go func() {
+		_, err := driver.Ask(r)
+		answered <- err
+	}()
+	select {
+	case err := <-answered:
+		return err
+	case <-time.After(patience):
+		return errors.New(r.Do + ": the driver does not answer")
+	}
 }
 
 func (a *application) deliver(d harness.Delivery) {

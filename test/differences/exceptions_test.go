@@ -21,6 +21,7 @@ type exception struct {
 var exceptions = []exception{
 	{"A batch marked with 1", `^batch, m "1"|as a batch of a C\+\+ client`, `stored 0 has `},
 	{"A delay in a batch", `^batch, delay level 1`, `refused with 13 `},
+	{"An empty message in a batch", `^batch.*an empty message`, `refused with 13 `},
 	{"A delivery time in the past", `^send, i "(__STARTDELIVERTIME|TIMER_DELIVER_MS)`, `stored 0 has `},
 	{"A send to the dead-letter queue of an unknown consumer group", `^send, b "%DLQ%\$newGroup"`, `refused with 17 `},
 	{"A pull from a negative offset", `^pull, with a consumer offset, queueOffset "-1"`, `field nextBeginOffset=0$`},

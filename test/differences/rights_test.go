@@ -112,9 +112,14 @@ type copiedUser struct {
 	}
 }
 
-// isAllowed knows that RocketMQ has the same code for rules that do not exist.
-func isAllowed(r response) bool {
-	return r.Code != protocol.NoPermission || strings.Contains(r.Remark, "not exist")
+// allows asks again if a busy broker has not looked at the request. RocketMQ also refuses to delete rules that do not
+// exist with the code for a missing permission.
+func (s *side) allows(r request) bool {
+	resp := s.ask(r)
+	for tries := 0; tries < 2 && (resp.Code == noResponse || resp.Code == protocol.SystemBusy); tries++ {
+		resp = s.ask(r)
+	}
+	return resp.Code != protocol.NoPermission || strings.Contains(resp.Remark, "not exist")
 }
 
 func TestCopiedRulesMeanTheSameOrTheCopySaysOtherwise(t *testing.T) {
@@ -160,7 +165,7 @@ func TestCopiedRulesMeanTheSameOrTheCopySaysOtherwise(t *testing.T) {
 		raftMQ.disconnect() // a refusal changes some later answers on its connection
 		for _, r.user = range users {
 			r.fromConsumer = false
-			theirs, ours := isAllowed(rocketMQ.ask(r)), isAllowed(raftMQ.ask(r))
+			theirs, ours := rocketMQ.allows(r), raftMQ.allows(r)
 			compared++
 			if theirs == ours {
 				continue

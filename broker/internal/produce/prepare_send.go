@@ -13,7 +13,6 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/settings"
 	"github.com/raftmq/raftmq/broker/internal/topics"
 	"github.com/raftmq/raftmq/broker/state"
-	"github.com/raftmq/raftmq/broker/state/compacted"
 	"github.com/raftmq/raftmq/internal/shell"
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting/message"
@@ -289,8 +288,8 @@ func (s *sender) fillPart(d *draft, part *message.BatchPart) error {
 	if sent.CancelID != "" {
 		return rpc.Refuse(rpc.ErrIllegalMessage, "a batch cannot cancel scheduled messages: send the message with %s alone", message.PropertyTimerDeleteKey)
 	}
-	if len(part.Body) == 0 && d.Topic.Compacted() { // RocketMQ would delete the key
-		return rpc.Refuse(rpc.ErrIllegalMessage, "a message of the batch has an empty body; to delete a key, set the property %s", compacted.PropertyTombstone)
+	if len(part.Body) == 0 {
+		return rpc.Refuse(rpc.ErrIllegalMessage, "a message of the batch has an empty body")
 	}
 	if lacksID(*part) {
 		part.Properties, _ = s.withUniqueKey(part.Properties)

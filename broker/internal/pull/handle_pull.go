@@ -160,7 +160,7 @@ func (p *puller) serve(r *rpc.Request) error {
 		p.owners.Record(q.group.Name, q.key, r.Client)
 	}
 	switch {
-	case q.header.SysFlag&protocol.PullCommitOffset == 0 || !q.leads:
+	case q.header.SysFlag&protocol.PullCommitOffset == 0 || !q.leads || !q.hasOffset():
 	case q.light != nil:
 		p.lightQueues.Commit(r, q.light, q.group.Name, offset.Queue(q.header.CommitOffset))
 	default:

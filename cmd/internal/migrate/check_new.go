@@ -45,6 +45,7 @@ func (m *Mirror) CheckNew(ctx context.Context) (*Check, error) {
 		unread:      map[subscription]int64{},
 		unseen:      map[string]string{},
 		progress:    map[string]map[subscription]map[int32]int64{},
+		generations: map[generation]bool{},
 		isInNew:     map[string]bool{},
 		firstUnread: map[reading]offset.Queue{},
 	}
@@ -90,6 +91,7 @@ type leftovers struct {
 	unread     map[subscription]int64
 	unseen     map[string]string // by topic: its readers that have no offsets in its queues
 
+	generations map[generation]bool      // the results of isOfPresentQueue
 	isInNew     map[string]bool          // the topics of the new cluster
 	firstUnread map[reading]offset.Queue // by old queue: the first original of a copy that a group has not read
 
@@ -236,6 +238,9 @@ func (l *leftovers) countQueue(ctx context.Context, q client.Queue, next map[str
 		if isSafe && !mayExpire {
 			isSafe, failure = l.oldHas(ctx, original, at)
 		}
+		if isSafe && !mayExpire && original.Topic == q.Topic {
+			isSafe, failure = l.isOfPresentQueue(ctx, m, original, at)
+		}
 		for group, first := range next {
 			earlier, hasEarlier := l.firstUnread[reading{group, original}]
 			switch {
@@ -261,6 +266,28 @@ func (l *leftovers) oldHas(ctx context.Context, q client.Queue, at offset.Queue)
 	}
 	held, err := l.oldBounds(ctx, q)
 	return held.Min <= at && at < held.Max, err
+}
+
+// generation is an old queue from one of its starts to the next.
+type generation struct {
+	queue  client.Queue
+	anewAt offset.Queue
+}
+
+// isOfPresentQueue reports whether a copy is not that of a former queue with the same offsets. It compares one copy of
+// each generation with its original.
+func (l *leftovers) isOfPresentQueue(ctx context.Context, m *message.Message, q client.Queue, at offset.Queue) (bool, error) {
+	g := generation{q, offsetIn(m, propertyAnewAt)}
+	if isPresent, known := l.generations[g]; known {
+		return isPresent, nil
+	}
+	isPresent := true // compaction may have removed the original, and the next copy then decides
+	err := scan(ctx, newCensus(l.back.to).reader, q, at, at+1, func(original *message.Message) bool {
+		isPresent = landmarkOfCopy(original, original.QueueOffset) == landmarkOfCopy(m, at)
+		l.generations[g] = isPresent
+		return false
+	})
+	return isPresent, err
 }
 
 // oldBounds returns what a queue of the old cluster holds, which is nothing if it does not exist.

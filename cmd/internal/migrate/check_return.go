@@ -1,7 +1,6 @@
 package migrate
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -40,33 +39,79 @@ func (l *leftovers) checkReturn(ctx context.Context, c *Check, s subscription) e
 		return nil
 	}
 
-	isMissing := !hasAny
-	var since int64 // the store time of the earliest message that the group may need
+	if hasAny {
+		return l.checkQueues(ctx, c, s, queues)
+	}
+
+	since, err := l.returnTime(ctx, queues)
+	if err != nil {
+		return err
+	}
+	first := ""
+	if !slices.ContainsFunc(l.old, func(b broker) bool { return b.groups[s.group].GroupName != "" }) {
+		first = "create it there, and "
+	}
+	text := fmt.Sprintf("consumer group %s has no offset in topic %s of the old cluster; %srun %s",
+		s.group, s.topic, first, l.resetCommand(s, "--to "+since))
+	c.add(Need{Kind: needOffset, Text: text})
+	return nil
+}
+
+// checkQueues is for a group that has offsets in some queues of a topic, which its remedy must leave alone.
+func (l *leftovers) checkQueues(ctx context.Context, c *Check, s subscription, queues []returnPoint) error {
 	for _, q := range queues {
 		held, err := l.oldBounds(ctx, q.queue)
 		if err != nil {
 			return err
 		}
+		if !q.hasOffset && held.Min < held.Max {
+			name := fmt.Sprint(q.queue.Broker, "/", q.queue.ID)
+			where := fmt.Sprintf("--queue %s --to %d", shell.Quote(name), min(max(q.at, held.Min), held.Max))
+			text := fmt.Sprintf("consumer group %s has no offset in queue %s of topic %s of the old cluster; run %s",
+				s.group, name, s.topic, l.resetCommand(s, where))
+			c.add(Need{Kind: needOffset, Text: text})
+		}
+	}
+	return nil
+}
+
+// returnTime returns what a reset must go to so that it passes no return point: the store time of the earliest message
+// at one, or else that of the newest message of all.
+func (l *leftovers) returnTime(ctx context.Context, queues []returnPoint) (string, error) {
+	var needed, newest []int64
+	for _, q := range queues {
+		held, err := l.oldBounds(ctx, q.queue)
+		if err != nil {
+			return "", err
+		}
 		if held.Max <= held.Min {
 			continue
 		}
-		isMissing = isMissing || !q.hasOffset
+
 		at := min(max(q.at, held.Min), held.Max-1)
-		stored := int64(1) // if the message has just expired
+		var stored int64 // stays 0 if the message has just expired
 		err = scan(ctx, newCensus(l.back.to).reader, q.queue, at, at+1, func(m *message.Message) bool {
 			stored = m.StoreTimestamp
 			return false
 		})
-		if err != nil {
-			return err
+		switch {
+		case err != nil:
+			return "", err
+		case q.at < held.Max:
+			needed = append(needed, stored)
+		default:
+			newest = append(newest, stored)
 		}
-		since = min(cmp.Or(since, stored), stored)
 	}
 
-	if isMissing {
-		c.add(Need{Kind: needOffset, Text: l.offsetRemedy(s, since)})
+	since := slices.Max(append(newest, 0))
+	if len(needed) > 0 {
+		since = slices.Min(needed)
 	}
-	return nil
+	if since == 0 {
+		return "first", nil
+	}
+	return time.UnixMilli(since).UTC().Format(time.RFC3339), nil
 }
 
 // returnPoint is where a consumer group has to continue in a queue of the old cluster.
@@ -98,16 +143,6 @@ func (l *leftovers) returnPoints(s subscription) (all []returnPoint, hasAny bool
 	return all, hasAny
 }
 
-// offsetRemedy names the command that gives a group offsets from the store time since on, or from the first message.
-func (l *leftovers) offsetRemedy(s subscription, since int64) string {
-	to := "first"
-	if since > 1 {
-		to = time.UnixMilli(since).UTC().Format(time.RFC3339)
-	}
-	first := ""
-	if !slices.ContainsFunc(l.old, func(b broker) bool { return b.groups[s.group].GroupName != "" }) {
-		first = "create it there, and "
-	}
-	return fmt.Sprintf("consumer group %s has no offset in topic %s of the old cluster; %srun raftmq group reset %s --topic %s --to %s -n %s",
-		s.group, s.topic, first, shell.Quote(s.group), shell.Quote(s.topic), to, shell.Quote(l.back.to.NameServers()[0]))
+func (l *leftovers) resetCommand(s subscription, where string) string {
+	return fmt.Sprintf("raftmq group reset %s --topic %s %s -n %s", shell.Quote(s.group), shell.Quote(s.topic), where, shell.Quote(l.back.to.NameServers()[0]))
 }

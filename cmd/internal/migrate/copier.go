@@ -42,6 +42,7 @@ type copier struct {
 	notedAt    time.Time
 	verifiedAt time.Time // when checkForRestart succeeded last
 	direct     directValues
+	hasLeftOut bool // a superseded value, and has warned of it
 	sync.Mutex
 	copierState
 	interrupt context.CancelFunc // ends the pull that waits for new messages; may be nil
@@ -210,7 +211,13 @@ func (l *copier) copyAll(ctx context.Context, messages []*message.Message) error
 	}
 	end := messages[len(messages)-1].QueueOffset + 1
 
-	for left := slices.DeleteFunc(messages, l.direct.supersede); len(left) > 0; {
+	left := slices.DeleteFunc(messages, l.direct.supersede)
+	if len(left) < len(messages) && !l.hasLeftOut {
+		l.hasLeftOut = true
+		l.m.warn(fmt.Sprintf("values in queue %d of compacted topic %s on old broker %s are not copied, because the new cluster has later ones for their keys",
+			l.from.ID, l.from.Topic, l.from.Broker))
+	}
+	for len(left) > 0 {
 		n := together(left)
 		if err := l.copy(ctx, left[:n]); err != nil {
 			return fmt.Errorf("offset %d: %w", left[0].QueueOffset, err)

@@ -40,13 +40,13 @@ func readStoredOffsets(ctx context.Context, c *client.Client, new []broker) *sto
 func overrunGroup(group string) string { return hashedProgressGroup("overrun@" + group) }
 
 // hasConsumedExpired reports whether a group has consumed in the new cluster what is missing there: the messages from
-// read, its offset in the old queue, to p.floor.
-func (l *copier) hasConsumedExpired(p place, group string, read offset.Queue) bool {
+// read, its offset in the old queue, to p.floor. oldest is the first offset of the new queue.
+func (l *copier) hasConsumedExpired(p place, group string, read, oldest offset.Queue) bool {
 	stored := *l.m.stored.Load()
 	own, hasOffset := stored[reading{group, l.to}]
 	_, wasOverrun := stored[reading{overrunGroup(group), l.to}]
 	carried := stored[reading{progressGroup(group), l.to}]
-	hadCopies := p.floor-read <= p.floorAt-carried // otherwise the old offset was reset since it was carried over
+	hadCopies := p.floor-read <= min(p.floorAt, oldest)-carried // otherwise the old offset was reset since it was carried over
 	return hasOffset && own >= p.floorAt && hadCopies && !wasOverrun
 }
 

@@ -161,6 +161,22 @@ func TestExpiredCopies(t *testing.T) {
 		})
 	}
 
+	t.Run("direct messages are no expired copies", func(t *testing.T) {
+		old, new := allOld.in(t), allNew.in(t)
+		old.create("mixed", "a")
+		old.send("mixed", "1", "2")
+		old.reads("a", "mixed", 2)
+		once(t, old.Client, new.Client, "mixed")
+		new.send("mixed", "direct", "direct", "direct")
+		old.send("mixed", "3")
+		once(t, old.Client, new.Client, "mixed")
+		new.reads("a", "mixed", 4)
+
+		old.reads("a", "mixed", 0)
+		once(t, old.Client, new.Client, "mixed")
+		new.has("a", "mixed", "1", "2", "3")
+	})
+
 	t.Run("the group moves too late", func(t *testing.T) {
 		old, new := allOld.in(t), allNew.in(t)
 		old.create("late", "a")
@@ -241,4 +257,19 @@ func TestTheCheckNamesWhatExpiredBeforeItWasCopied(t *testing.T) {
 	if len(c.Needs) != 1 || c.Needs[0].Kind != needRemoved || c.Needs[0].Count != 2 || !c.CanStop {
 		t.Errorf("%+v", c)
 	}
+}
+
+func TestCopiesOfAFormerTopicAreOnlyInTheNewCluster(t *testing.T) {
+	old, new := startTwo(t)
+	old.create("orders", "billing")
+	old.send("orders", "1", "2")
+	old.reads("billing", "orders", 0)
+	once(t, old.Client, new.Client)
+	wantNeeds(t, old, new, "new")
+
+	old.run("topic delete orders --yes")
+	old.create("orders", "billing")
+	old.send("orders", "3", "4", "5")
+	old.reads("billing", "orders", 0)
+	wantNeeds(t, old, new, "new", "unread 2")
 }
