@@ -38,11 +38,14 @@ func TestQueriesAreAnswered(t *testing.T) {
 	server := harness.StartServer(t, "RAFTMQ_TIER_DIRECTORY="+dir, "RAFTMQ_TIER_PREFIX=tier",
 		"RAFTMQ_TLS_CERT_FILE="+filepath.Join(dir, "tls", "n0.pem"), "RAFTMQ_TLS_KEY_FILE="+filepath.Join(dir, "tls", "n0.key"),
 		"RAFTMQ_TLS_CA_FILE="+filepath.Join(dir, "tls", "ca.pem"))
+	proxyAdmin := harness.FreeAddress(t)
+	harness.Start(t, harness.Command(t, "proxy", "-n", server.Namesrv, "--admin", proxyAdmin,
+		"--listen", harness.FreeAddress(t), "--remoting-listen", fmt.Sprint("127.0.0.1:", harness.FreeBase(t))))
 
 	for name, text := range map[string]string{
 		"rules.yaml": written(t, writeRules),
-		"prometheus.yaml": fmt.Sprintf("global: {scrape_interval: 1s, evaluation_interval: 1s}\nrule_files: [rules.yaml]\nscrape_configs:\n- job_name: raftmq\n  static_configs: [{targets: [%q]}]\n",
-			server.Admin),
+		"prometheus.yaml": fmt.Sprintf("global: {scrape_interval: 1s, evaluation_interval: 1s}\nrule_files: [rules.yaml]\nscrape_configs:\n- job_name: raftmq\n  static_configs: [{targets: [%q, %q]}]\n",
+			server.Admin, proxyAdmin),
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
