@@ -106,7 +106,7 @@ func (s *consumer) retryPolicyFor(group *protocol.SubscriptionGroupConfig, setti
 			delays[i] = exponentialDelay(e, i+1).Milliseconds()
 		}
 		policy.Strategy = customized(delays)
-	case e != nil && settings.GetSubscription().GetFifo() && s.takesSecondsForMilliseconds(settings): // no broker sees its retries
+	case e != nil && s.keepsOrderItself(group) && s.takesSecondsForMilliseconds(settings): // its lite consumers always retry by themselves
 		e.Initial = &durationpb.Duration{Seconds: e.Initial.AsDuration().Milliseconds()}
 		e.Max = &durationpb.Duration{Seconds: e.Max.AsDuration().Milliseconds()}
 	}

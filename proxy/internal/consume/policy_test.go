@@ -7,6 +7,7 @@ import (
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/proxy/internal/session"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -17,10 +18,10 @@ func TestEachClientGetsTheRetryPolicyInItsOwnForm(t *testing.T) {
 		GroupRetryPolicy: json.RawMessage(`{"type":"EXPONENTIAL","exponentialRetryPolicy":{"initial":2000,"max":10000,"multiplier":3}}`),
 	}
 	for _, c := range []struct {
-		language      protocol.Language
-		version       string
-		retriesItself bool
-		want          string // the seconds of the list, or of the first and the longest delay
+		language protocol.Language
+		version  string
+		isLite   bool
+		want     string // the seconds of the list, or of the first and the longest delay
 	}{
 		{protocol.Java, "5.2.2", true, "2 to 10"},
 		{protocol.Python, "5.1.2", false, "[2 6 10 10]"},
@@ -30,7 +31,11 @@ func TestEachClientGetsTheRetryPolicyInItsOwnForm(t *testing.T) {
 	} {
 		s := &consumer{Session: &session.Session{}}
 		s.Language, s.Version = c.language, c.version
-		policy := s.retryPolicyFor(&group, &pb.Settings{PubSub: &pb.Settings_Subscription{Subscription: &pb.Subscription{Fifo: &c.retriesItself}}})
+		group.Attributes = map[string]string{}
+		if c.isLite {
+			group.Attributes[topicattr.AttributeLiteParent] = "chat"
+		}
+		policy := s.retryPolicyFor(&group, &pb.Settings{})
 
 		var list []int64
 		for _, delay := range policy.GetCustomizedBackoff().GetNext() {
