@@ -119,7 +119,7 @@ func TestRequestsAreCounted(t *testing.T) {
 		}
 	}
 	all, err := registry.Gather()
-	if err != nil || len(all) != len(Metrics()) {
+	if err != nil || len(all) != len(Metrics())-1 { // only a Remoting has metricRemotingConnections
 		t.Fatalf("%d metrics, %v", len(all), err)
 	}
 	got := map[string]float64{}

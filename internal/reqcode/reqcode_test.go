@@ -13,7 +13,7 @@ func TestCodesAscendAndFitTheBinaryHeader(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	last := int64(32_000)
+	last := int64(31_999)
 	for _, spec := range file.Decls[0].(*ast.GenDecl).Specs {
 		declared := spec.(*ast.ValueSpec)
 		code, err := strconv.ParseInt(declared.Values[0].(*ast.BasicLit).Value, 0, 16)

@@ -41,7 +41,7 @@ var migrateMutants = []mutant{
 	},
 	{
 		name: "migrate-never-copies-again", what: "a group that is reset to before the first copy skips the messages in between",
-		file: migratePackage + "/reset.go", is: "if read < p.floor {", becomes: "if read < 0 {",
+		file: migratePackage + "/reset.go", is: "if read < p.floor && ", becomes: "if read < 0 && ",
 		pkg: migratePackage, test: "TestOffsets/ResetWithholdsTheSign",
 	},
 }
