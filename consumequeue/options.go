@@ -23,9 +23,12 @@ type Options struct {
 	TailBytesMax int64
 	// OnDamage, if set, is called by a read that has met a damaged block, and may have it repaired. After nil, the read
 	// continues with that block. Any other result is the error of the read; Flush tries again after ErrRepairing.
-	OnDamage func(BlockError) error
+	OnDamage Repairer
 	Logger   hclog.Logger
 }
+
+// Repairer is the type of Options.OnDamage.
+type Repairer interface{ Await(BlockError) error }
 
 // EnsureDefaults fills zero values.
 func (o *Options) EnsureDefaults() {

@@ -32,7 +32,7 @@ func (rd *unitReader) walk(q *queue, from, to offset.Queue, fn func(units []byte
 		if !ok || block.First == repaired {
 			return err
 		}
-		if err := rd.store.opts.OnDamage(*block); err != nil {
+		if err := rd.store.opts.OnDamage.Await(*block); err != nil {
 			return err
 		}
 		from, repaired = max(from, block.First), block.First

@@ -65,8 +65,8 @@ func (r *queueRepairer) close() {
 	r.ended.Wait()
 }
 
-// await is consumequeue.Options.OnDamage. It may be called from any goroutine.
-func (r *queueRepairer) await(block consumequeue.BlockError) error {
+// Await implements consumequeue.Repairer. It may be called from any goroutine.
+func (r *queueRepairer) Await(block consumequeue.BlockError) error {
 	ctx := r.running.Load()
 	if ctx == nil {
 		return &block

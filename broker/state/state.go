@@ -128,7 +128,7 @@ func New(o Options) *State {
 	s.live.Store(newMachine(noQueues{}))
 	s.checkpointer.init(s)
 	s.keys.init(s)
-	s.repairer.state, s.opts.Queues.OnDamage = s, s.repairer.await
+	s.repairer.state, s.opts.Queues.OnDamage = s, &s.repairer
 	return s
 }
 
