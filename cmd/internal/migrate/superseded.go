@@ -50,8 +50,9 @@ func (v *directValues) passOwn(at offset.Queue, count int) {
 	}
 }
 
+// supersede takes a direct value of the same millisecond for the newer one, because producers move to the new cluster.
 func (v *directValues) supersede(original *message.Message) bool {
-	return len(v.stored) > 0 && v.stored[compacted.Key(original.Properties)] > original.StoreTimestamp
+	return len(v.stored) > 0 && v.stored[compacted.Key(original.Properties)] >= original.StoreTimestamp
 }
 
 // passSuperseded moves p over the messages before noted that an earlier run did not copy because they are superseded.
