@@ -2,7 +2,9 @@ package clientversions
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -48,7 +50,10 @@ func installed(files map[string]string, commands ...[]string) (dir string, err e
 			return "", err
 		}
 	}
-	return dir, os.Rename(partial, dir)
+	if err := os.Rename(partial, dir); err != nil && !errors.Is(err, fs.ErrExist) { // another run may have been faster
+		return "", err
+	}
+	return dir, nil
 }
 
 func runIn(dir string, command ...string) error {
