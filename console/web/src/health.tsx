@@ -138,7 +138,7 @@ function CauseItem(props: { of: HealthCause; findings: Finding[] }) {
     <li class={severity} data-cause={props.of.id}>
       <Problem severity={severity} summary={summary}>
         <p>{withCommands(action)}</p>
-        <details class="note">
+        <details class="note" open>
           <summary>{t("consequences", { n: props.findings.length })}</summary>
           {props.findings.map((finding) => (
             <p data-finding={finding.id}>
