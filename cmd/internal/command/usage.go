@@ -34,9 +34,13 @@ func Usage(check cobra.PositionalArgs) cobra.PositionalArgs {
 // and longer argument lists.
 func wrongArguments(cmd *cobra.Command, args []string, check cobra.PositionalArgs) string {
 	for n := len(args) - 1; n >= 0; n-- {
-		if check(cmd, args[:n]) == nil {
-			return fmt.Sprintf("unexpected argument %q%s", args[n], configHint(cmd))
+		if check(cmd, args[:n]) != nil {
+			continue
 		}
+		if c := cmd.Flags().ShorthandLookup("c"); c != nil && c.Changed {
+			return fmt.Sprintf("unexpected argument %q%s", args[n], configHint(cmd, c))
+		}
+		return fmt.Sprintf("unexpected argument %q", args[n])
 	}
 	names := argumentNames(cmd)
 	for n := len(args) + 1; n <= len(names); n++ {
@@ -52,9 +56,9 @@ func wrongArguments(cmd *cobra.Command, args []string, check cobra.PositionalArg
 }
 
 // configHint is for a command in which -c is a switch, as it is in RocketMQ's benchmark, and not the cluster file.
-func configHint(cmd *cobra.Command) string {
-	c := cmd.Flags().ShorthandLookup("c")
-	if c == nil || !c.Changed || c.NoOptDefVal == "" || cmd.Flags().Lookup("config") == nil {
+// c is the flag that may have been meant as that.
+func configHint(cmd *cobra.Command, c *pflag.Flag) string {
+	if c.Shorthand != "c" || c.NoOptDefVal == "" || cmd.Flags().Lookup("config") == nil {
 		return ""
 	}
 	return "; here -c is --" + c.Name + ", so give a cluster file with --config"
@@ -89,7 +93,7 @@ func WrongFlag(cmd *cobra.Command, err error) error {
 	var invalid *pflag.InvalidValueError
 	if errors.As(err, &invalid) {
 		if form := flagForms[invalid.GetFlag().Value.Type()]; form != "" {
-			err = fmt.Errorf("invalid value %q for --%s: use %s", invalid.GetValue(), invalid.GetFlag().Name, form)
+			err = fmt.Errorf("invalid value %q for --%s: use %s%s", invalid.GetValue(), invalid.GetFlag().Name, form, configHint(cmd, invalid.GetFlag()))
 			if ambiguous, ok := errors.AsType[*units.Error](invalid); ok && ambiguous.Fix != "" {
 				err = fmt.Errorf("%w\n%w", err, ambiguous)
 			}
