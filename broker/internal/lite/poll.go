@@ -37,6 +37,7 @@ type poll struct {
 	// Guarded by index.mu.
 	reserved  []string // lite topics
 	claimed   int      // how many of reserved claim has returned
+	repeats   bool     // it is unconfirmed, and its attempt holds messages
 	promised  int      // its part of holder.promised
 	successor *poll    // repeats this one, whose client therefore no longer waits; it is served when this one has left
 	parkedIn  *list.List
@@ -88,6 +89,10 @@ func (p *poll) begin(wanted int) (repeated []repeatedTopic, room, prefetch int) 
 	defer p.ix.mu.Unlock()
 	g, holder := p.group, p.session.holder
 	if g.dropped || p.successor != nil {
+		return nil, 0, 0
+	}
+	_, isUnconfirmed := p.rpc.Ext.Get(protocol.FieldUnconfirmed)
+	if p.repeats = isUnconfirmed && len(g.attempts[p.attempt]) > 0; p.repeats {
 		return nil, 0, 0
 	}
 	for _, name := range g.attempts[p.attempt] {
@@ -171,9 +176,10 @@ func (p *poll) lostLocked() string {
 
 // emptyResponse is a response without messages.
 type emptyResponse struct {
-	code       int32
-	lost       string // for a pop
-	hasMessage bool   // for a notification
+	code              int32
+	lost              string // for a pop
+	needsConfirmation bool   // for a pop; see protocol.FieldUnconfirmed
+	hasMessage        bool   // for a notification
 }
 
 // wait goes on with a poll that has no messages: it is parked, served again or answered.
@@ -198,7 +204,10 @@ func (p *poll) parkLocked() *emptyResponse {
 		return nil
 	}
 
-	resp := &emptyResponse{code: protocol.PollingTimeout}
+	resp := &emptyResponse{code: protocol.PollingTimeout, needsConfirmation: p.repeats}
+	if p.repeats {
+		return resp
+	}
 	ready := p.group.nextReady(s) != nil
 	if p.notify {
 		resp.hasMessage = ready || s.lost.len() > 0
@@ -269,7 +278,11 @@ func (p *poll) respondEmpty(resp *emptyResponse) {
 	if resp.code == protocol.PollingFull {
 		remark = "[OVERLOAD]too many requests wait for messages here"
 	}
-	p.rpc.Respond(resp.code, remark, p.responseHeader(0, resp.lost).AppendFields(nil), nil)
+	fields := p.responseHeader(0, resp.lost).AppendFields(nil)
+	if resp.needsConfirmation {
+		fields = append(fields, protocol.Field{Key: protocol.FieldNeedsConfirmation, Value: "true"})
+	}
+	p.rpc.Respond(resp.code, remark, fields, nil)
 }
 
 func (p *poll) responseHeader(fence int64, lost string) *protocol.PopLiteMessageResponseHeader {
