@@ -10,8 +10,6 @@ import (
 
 	_ "github.com/raftmq/raftmq/internal/bubble"
 	"github.com/raftmq/raftmq/proxy/internal/convert"
-	"github.com/raftmq/raftmq/proxy/internal/session"
-	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 var (
@@ -117,35 +115,34 @@ func TestAnIDThatTwoMessagesHaveGivesNeitherUp(t *testing.T) {
 
 // Node's push consumers ask for a thousandth of the time that the group's policy says: 5 s, 10 s and so on.
 func TestMessagesStayAwayFromNode(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newScript(t)
-		ses := session.Of(s.client(t.Context()))
-		for _, c := range []struct {
-			language protocol.Language
-			delivery int32 // 0: of a simple consumer
-			asked    time.Duration
-			want     time.Duration
-		}{
-			{protocol.HTTP, 1, 5 * time.Millisecond, 5 * time.Second},
-			{protocol.HTTP, 3, 20 * time.Millisecond, 20 * time.Second},
-			{protocol.HTTP, 99, time.Millisecond, 2 * time.Hour},
-			{protocol.HTTP, 1, time.Minute, time.Minute},
-			{protocol.HTTP, 0, 0, 0},
-			{protocol.Java, 1, time.Second, time.Second},
-		} {
-			ses.Language = c.language
+	for _, c := range []struct {
+		language string
+		delivery int32 // 0: of a simple consumer
+		asked    time.Duration
+		want     time.Duration
+	}{
+		{"HTTP", 1, 5 * time.Millisecond, 5 * time.Second},
+		{"HTTP", 3, 20 * time.Millisecond, 20 * time.Second},
+		{"HTTP", 99, time.Millisecond, 2 * time.Hour},
+		{"HTTP", 1, time.Minute, time.Minute},
+		{"HTTP", 0, 0, 0},
+		{"JAVA", 1, time.Second, time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newScript(t)
+			ctx := s.clientWith(t.Context(), "x-mq-language", c.language)
 			s.reconsumed = c.delivery - 1
 			handle := "10 1000 60000 0 0 b 1 10"
 			if c.delivery > 0 {
 				handle = s.holding(t)
 			}
-			if _, err := s.proxy.ChangeInvisibleDuration(s.client(t.Context()), &pb.ChangeInvisibleDurationRequest{
+			if _, err := s.proxy.ChangeInvisibleDuration(ctx, &pb.ChangeInvisibleDurationRequest{
 				Group: groupG, Topic: topicT, ReceiptHandle: handle, InvisibleDuration: durationpb.New(c.asked)}); err != nil {
 				t.Fatal(err)
 			}
 			if got := time.Duration(s.changed()[0].InvisibleTime) * time.Millisecond; got != c.want {
 				t.Errorf("%v, delivery %d, asked for %v: %v, want %v", c.language, c.delivery, c.asked, got, c.want)
 			}
-		}
-	})
+		})
+	}
 }

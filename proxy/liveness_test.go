@@ -117,10 +117,12 @@ func TestACacheThatSeemsEmptyOnlyStopsTheRenewals(t *testing.T) {
 		{"an earlier release has told it 256", "GO", 1, 256, 256, false, true},
 		{"an acknowledgement has proved the arrival", "GO", 1, 1024, 1024, true, true},
 		{"Python always asks for 32", "PYTHON", 32, 32, 32, false, true},
+		{"so does C++", "CPP", 32, 32, 32, false, true},
+		{"an unknown client may do so", "RUBY", 32, 32, 32, false, true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := &pushClient{script: newScript(t), language: tt.language, connection: newConnection(), batch: tt.before}
+				c := &pushClient{script: newScript(t), language: tt.language, version: "5.0.0", connection: newConnection(), batch: tt.before}
 				for i := range 2 * tt.assignments {
 					c.receive("empty", i%tt.assignments, 0)
 					c.reconnect()
@@ -148,7 +150,7 @@ func TestACacheThatSeemsEmptyOnlyStopsTheRenewals(t *testing.T) {
 
 func TestTheEmptyCacheOfJavaProvesALoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &pushClient{script: newScript(t), language: "JAVA", connection: newConnection(), batch: 1024}
+		c := &pushClient{script: newScript(t), language: "JAVA", version: "5.2.2", connection: newConnection(), batch: 1024}
 		c.receive("first", 0, 0, 10, 11)
 		c.reconnect()
 		c.receive("second", 0, 0)

@@ -70,6 +70,9 @@ func TestOrderedMessagesWaitForAClientThatWorksAfterItsGoodbye(t *testing.T) {
 		{"JAVA", "5.0.8", true, 0},
 		{"JAVA", "5.0.10", true, 0},
 		{"GO", "5.0.1", true, 0},
+		{"PYTHON", "5.1.1", true, session.SilenceMax},
+		{"PYTHON", "5.1.2", true, 0},
+		{"RUBY", "1.0.0", true, session.SilenceMax},
 	} {
 		withTeam(t, tt.ordered, nil, func(t *testing.T, w *team) {
 			c := w.cluster

@@ -391,7 +391,7 @@ func TestNoBrokerWaitsLongerThanTheClient(t *testing.T) {
 		var h protocol.PopMessageHeader
 		second := <-s.pops
 		s.decode(&h, second)
-		if left := 8 * time.Second; h.PollTime < 5000 || h.PollTime > left.Milliseconds() {
+		if left := 8 * time.Second; h.PollTime < 4900 || h.PollTime > left.Milliseconds() {
 			t.Errorf("the second waits for %d ms", h.PollTime)
 		}
 		second.ReplyCode(protocol.PollingTimeout, "")

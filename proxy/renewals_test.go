@@ -20,12 +20,15 @@ import (
 type pushClient struct {
 	*script
 	language   string
+	version    string
+	headers    []string // further names and values
 	connection *session.Connection
 	batch      int32 // 0: that of receiveRequest
 }
 
 func (c *pushClient) context() context.Context {
-	return c.clientWith(peer.NewContext(c.t.Context(), &peer.Peer{AuthInfo: c.connection}), "x-mq-language", c.language)
+	ctx := peer.NewContext(c.t.Context(), &peer.Peer{AuthInfo: c.connection})
+	return c.clientWith(ctx, append([]string{"x-mq-language", c.language, "x-mq-client-version", c.version}, c.headers...)...)
 }
 
 // receive gets the messages at offsets from a queue, over a stream that breaks at an element, and returns their

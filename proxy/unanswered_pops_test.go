@@ -163,9 +163,7 @@ func (c *cluster) receiveAroundACut(t *testing.T, ordered bool, balancer string,
 	c.net.Cut(hostOf(first), hostOf(leader))
 	c.net.Cut(hostOf(first), hostOf(second))
 	req := pushReceive(32)
-	if code, _ := pollAsJava(java, app, req); code == pb.Code_MESSAGE_NOT_FOUND {
-		req = pushReceive(32)
-	}
+	pollAsJava(java, app, req) // it keeps its attempt, whatever the answer
 	for _, body := range bodies {
 		send(t, c.dial(leader), newMessage("T", body), pb.Code_OK)
 		if code, messages := pollAsJava(java, c.dial(second), req); messages != 1 {
@@ -196,11 +194,7 @@ func TestAnUnansweredPopFailsOnlyTheReceivesThatWillBeRepeated(t *testing.T) {
 		{"GO", "5.1.4", brokers.AnyQueue, "", pb.Code_MESSAGE_NOT_FOUND},
 		{"RUST", "5.0.0", brokers.AnyQueue, "", pb.Code_MESSAGE_NOT_FOUND},
 		{"JAVA", "5.2.2", 2, "", pb.Code_MESSAGE_NOT_FOUND},
-		{"JAVA", "5.2.2", brokers.AnyQueue, "forwarded", pb.Code_MESSAGE_NOT_FOUND},
-		{"JAVA", "5.2.2", brokers.AnyQueue, "via", pb.Code_MESSAGE_NOT_FOUND},
-		{"JAVA", "5.2.2", brokers.AnyQueue, "x-forwarded-for", pb.Code_MESSAGE_NOT_FOUND},
-		{"JAVA", "5.2.2", brokers.AnyQueue, "x-forwarded-proto", pb.Code_MESSAGE_NOT_FOUND},
-		{"JAVA", "5.2.2", brokers.AnyQueue, "x-real-ip", pb.Code_MESSAGE_NOT_FOUND},
+		{"JAVA", "5.2.2", brokers.AnyQueue, "x-forwarded-for", pb.Code_PROXY_TIMEOUT},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newScript(t)
@@ -219,7 +213,7 @@ func TestAnUnansweredPopFailsOnlyTheReceivesThatWillBeRepeated(t *testing.T) {
 			}
 
 			pop := <-s.pops
-			if _, isUnconfirmed := pop.Ext.Get(protocol.FieldUnconfirmed); isUnconfirmed != (tt.want == pb.Code_PROXY_TIMEOUT) {
+			if _, isUnconfirmed := pop.Ext.Get(protocol.FieldUnconfirmed); !isUnconfirmed {
 				t.Errorf("%+v sends %v", tt, pop.Ext)
 			}
 			pop.ReplyCode(protocol.PollingTimeout, "")
@@ -297,4 +291,43 @@ func TestAFailOverFailsNoIdleReceive(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestALatePopFreesNoMessageOfALiteConsumer(t *testing.T) {
+	bubble(t, 3, func(t *testing.T, c *cluster) {
+		c.createParent()
+		c.bind("g")
+		leader := c.leader()
+		first, second := (leader+1)%3, (leader+2)%3
+		l := newLiteClient(t, c.dial(second), "one", pb.ClientType_LITE_PUSH_CONSUMER)
+		l.subscribe("chat")
+		ctx := as(t.Context(), l.id)
+		poll := func(member int, attempt string) int {
+			req := l.request()
+			req.AttemptId = &attempt
+			_, messages := pollAsJava(ctx, c.dial(member), req)
+			return messages
+		}
+		poll(first, "before")
+
+		c.net.Cut(hostOf(first), hostOf(leader))
+		c.net.Cut(hostOf(first), hostOf(second))
+		poll(first, "kept")
+		sendLite(t, c.dial(leader), "chat", "a")
+		if poll(second, "kept") != 1 {
+			t.Fatal("the message is not delivered")
+		}
+
+		c.net.HealAll()
+		for i := range 10 { // longer than a lease that is not renewed
+			if poll(second, fmt.Sprint("later ", i)) > 0 {
+				t.Fatal("the message is delivered again while its job runs")
+			}
+		}
+
+		sendLite(t, c.dial(leader), "chat", "b")
+		if poll(first, "kept") != 1 {
+			t.Error("a repetition does not get the message of its attempt")
+		}
+	})
 }

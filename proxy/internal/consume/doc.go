@@ -12,8 +12,8 @@
 // (renewals.go, renew.go, suspects.go). Acknowledgements end leases, in batches (ack*.go, leases.go). broadcast.go
 // tells brokers which instance a request is from, and policy.go tells a client the settings of its consumer group.
 // assignments.go tracks the queues of a push consumer, and clients.go says how the stock clients differ.
-// supersede.go keeps messages from the pops that the proxy has given up. repetition.go makes a client repeat a
-// receive whose pop got no answer, and confirms that repetition.
+// supersede.go keeps messages from the pops that the proxy has given up. repetition.go keeps a late pop from freeing
+// messages, and makes a client repeat a receive whose pop got no answer.
 // assigned_route.go keeps a push consumer's assignments while a NameServer lacks broker groups.
 //
 // # Invariants

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"math"
+	"slices"
 	"time"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
@@ -48,10 +49,9 @@ func isUnknown(group *protocol.SubscriptionGroupConfig) bool { return group.Grou
 
 // keepsOrderItself reports whether a push consumer of an ordered consumer group is told to retry a failed message by
 // itself. Otherwise it reports each failure, and the message waits in the broker, where it blocks only its message
-// group. Lite consumers can suspend a lite topic only in the first way, and C++ and C# have not been tested in the
-// second.
+// group. Lite consumers can suspend a lite topic only in the first way.
 func (s *consumer) keepsOrderItself(group *protocol.SubscriptionGroupConfig) bool {
-	return group.Attributes[topicattr.AttributeLiteParent] != "" || s.Language == protocol.CPP || s.Language == protocol.DotNet
+	return group.Attributes[topicattr.AttributeLiteParent] != "" || s.traits.retriesInOrder
 }
 
 // groupPolicy is the policy of a consumer group as RocketMQ's tools set it; times are ms.
@@ -85,7 +85,7 @@ func nodeRetryDelay(group *protocol.SubscriptionGroupConfig, delivery int) time.
 		delays := own.Customized.Next
 		return time.Duration(delays[min(delivery, len(delays))-1]) * time.Millisecond
 	}
-	return exponentialDelay(retryPolicy(group, true).GetExponentialBackoff(), delivery)
+	return exponentialDelay(retryPolicy(group, onlyExponential).GetExponentialBackoff(), delivery)
 }
 
 func exponentialDelay(policy *pb.ExponentialBackoff, delivery int) time.Duration {
@@ -98,15 +98,19 @@ const listedDelaysMax = 256
 
 // retryPolicyFor returns the consumer group's policy in a form that the client understands.
 func (s *consumer) retryPolicyFor(group *protocol.SubscriptionGroupConfig, settings *pb.Settings) *pb.RetryPolicy {
-	policy := retryPolicy(group, s.isNode(settings)) // Node understands no list
+	traits := s.traits
+	if settings.GetUserAgent().GetLanguage() == pb.Language_NODE_JS {
+		traits = traitsOf(protocol.NodeJS, s.Version)
+	}
+	policy := retryPolicy(group, traits.policy)
 	switch e := policy.GetExponentialBackoff(); {
-	case e != nil && s.Language == protocol.Python: // its consumers understand nothing but a list
+	case e != nil && traits.policy == onlyLists:
 		delays := make([]int64, min(max(policy.MaxAttempts, 1), listedDelaysMax))
 		for i := range delays {
 			delays[i] = exponentialDelay(e, i+1).Milliseconds()
 		}
 		policy.Strategy = customized(delays)
-	case e != nil && s.keepsOrderItself(group) && s.takesSecondsForMilliseconds(settings): // its lite consumers always retry by themselves
+	case e != nil && traits.misreadsSeconds && s.keepsOrderItself(group): // its lite consumers always retry by themselves
 		e.Initial = &durationpb.Duration{Seconds: e.Initial.AsDuration().Milliseconds()}
 		e.Max = &durationpb.Duration{Seconds: e.Max.AsDuration().Milliseconds()}
 	}
@@ -114,7 +118,7 @@ func (s *consumer) retryPolicyFor(group *protocol.SubscriptionGroupConfig, setti
 }
 
 // retryPolicy says when a push consumer gets a message again that it could not consume.
-func retryPolicy(group *protocol.SubscriptionGroupConfig, onlyExponential bool) *pb.RetryPolicy {
+func retryPolicy(group *protocol.SubscriptionGroupConfig, form policyForm) *pb.RetryPolicy {
 	policy := &pb.RetryPolicy{MaxAttempts: group.RetryMaxTimes + 1}
 	own := policyOf(group)
 	e := own.Exponential
@@ -122,7 +126,10 @@ func retryPolicy(group *protocol.SubscriptionGroupConfig, onlyExponential bool) 
 	switch {
 	case own.Type == "EXPONENTIAL" && isValid:
 		policy.Strategy = Exponential(time.Duration(e.Initial)*time.Millisecond, time.Duration(e.Max)*time.Millisecond, e.Multiplier)
-	case own.Type == "EXPONENTIAL" || onlyExponential:
+	case own.listsDelays() && form == onlyExponential:
+		used := min(len(own.Customized.Next), max(int(group.RetryMaxTimes), 1))
+		policy.Strategy = exponentialAbove(own.Customized.Next[:used])
+	case own.Type == "EXPONENTIAL" || form == onlyExponential:
 		policy.Strategy = Exponential(5*time.Second, 2*time.Hour, 2)
 	case own.listsDelays():
 		policy.Strategy = customized(own.Customized.Next)
@@ -130,6 +137,17 @@ func retryPolicy(group *protocol.SubscriptionGroupConfig, onlyExponential bool) 
 		policy.Strategy = customized(defaultDelays)
 	}
 	return policy
+}
+
+// exponentialAbove returns the slowest growth from the first to the longest of some delays, in ms, with which no retry
+// comes earlier than they say. It equals them if they grow by a constant factor.
+func exponentialAbove(delays []int64) *pb.RetryPolicy_ExponentialBackoff {
+	first, multiplier := max(delays[0], 1), 1.0
+	for i, delay := range delays[1:] {
+		multiplier = max(multiplier, math.Pow(float64(max(delay, 1))/float64(first), 1/float64(i+1)))
+	}
+	longest := max(slices.Max(delays), first)
+	return Exponential(time.Duration(first)*time.Millisecond, time.Duration(longest)*time.Millisecond, float32(multiplier))
 }
 
 // defaultDelays are those of RocketMQ's delay levels, ms.

@@ -37,14 +37,7 @@ func (p *Service) ReceiveMessage(req *pb.ReceiveMessageRequest, stream pb.Messag
 	}
 	s, take := r.consumer, r.takeForSimple
 	if r.push != nil {
-		r.isRepeatable = r.mayBeRepeated()
 		take = r.takeForPush
-		lost, oversize := s.leases.renewals.follow(r.push)
-		s.leases.giveBack(lost)
-		s.leases.failDelivery(oversize)
-		if s.leases.renewals.count() >= heldMax {
-			return convert.Refuse(pb.Code_TOO_MANY_REQUESTS, "this client has %d messages that it has not acknowledged", heldMax)
-		}
 	}
 
 	ctx, cancel := context.WithDeadline(stream.Context(), r.answerBy)
@@ -107,7 +100,7 @@ func (r *receive) answer(stream pb.MessagingService_ReceiveMessageServer, messag
 	}
 	switch {
 	case err == nil:
-	case s.keepsPartialAnswers():
+	case s.traits.keepsPartial:
 		if r.push != nil {
 			s.leases.renewals.doubt(r.push)
 		}

@@ -86,7 +86,7 @@ func TestAListenerIsFreeBeforeTheBrokerHasStoredItsOutcome(t *testing.T) {
 
 func TestRoomFromFinishedMessagesIsNotKeptForALaterBurst(t *testing.T) {
 	for finished, want := range map[int]time.Duration{0: PollMax, 5: PollMax, 500: lookBack} {
-		r, now := renewals{receives: 1}, time.Now()
+		r, now := renewals{receives: map[*pushAnswer]time.Time{{}: {}}}, time.Now()
 		for range finished {
 			r.window.finish(time.Millisecond, true, 0, now)
 		}

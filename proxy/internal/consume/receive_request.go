@@ -42,8 +42,6 @@ type receive struct {
 	rotates  bool        // its client is a simple consumer with further topics
 	header   protocol.PopMessageHeader
 	fields   protocol.Fields // further header fields of its pops
-
-	isRepeatable bool // see mayBeRepeated
 }
 
 func newReceive(ctx context.Context, req *pb.ReceiveMessageRequest) (*receive, error) {
@@ -129,7 +127,7 @@ func (r *receive) forPush(ctx context.Context, req *pb.ReceiveMessageRequest, le
 		connection:   session.ConnectionOf(ctx),
 		isForwarded:  hasForwardingHeader(ctx),
 		consumer:     s,
-		piecemeal:    s.keepsPartialAnswers(),
+		piecemeal:    s.traits.keepsPartial,
 		brokerGroups: brokerGroups,
 		group:        req.Group.Name,
 		retries:      group.RetryMaxTimes,
@@ -138,8 +136,8 @@ func (r *receive) forPush(ctx context.Context, req *pb.ReceiveMessageRequest, le
 		wanted:       int(min(req.BatchSize, PrefetchMax)),
 	}
 	sign := s.assignments.noteBatch(topicQueue{r.topic.Name, queue.Id}, brokerGroups, req.BatchSize, time.Now())
-	r.push.cache = min(sign, s.strongestCacheSign())
-	if r.push.listeners == 0 && s.isNode(nil) { // it starts every message in its cache
+	r.push.cache = min(sign, s.traits.cache)
+	if r.push.listeners == 0 && s.traits.startsAll {
 		r.push.listeners = unlimitedListeners
 	}
 

@@ -85,7 +85,7 @@ func (of *renewal) wantsRenewal() bool { return of.answer.fixedLease == 0 }
 // message. Only the next receive at this proxy shows whether some clients have the answer, and a relay may take many
 // receives elsewhere first.
 func (a *pushAnswer) awaitsSign(now time.Time) bool {
-	hasNoSign := !a.followed && !a.isConfirmed && a.isRelayed() && a.consumer.hidesLostAnswers()
+	hasNoSign := !a.followed && !a.isConfirmed && a.isRelayed() && a.consumer.traits.showsLossesByCache()
 	return hasNoSign && now.Sub(a.written) < FirstLease-renewEvery
 }
 
@@ -113,10 +113,10 @@ func (k *leaseKeeper) renewDue() {
 	})
 }
 
-// giveBackAtGoodbye gives back the messages of a consumer that shuts down. If it goes on working, its ordered messages
-// stay invisible until it counts as gone, as any silent consumer does.
+// giveBackAtGoodbye gives back the messages of a consumer that shuts down. If it may go on working, its ordered
+// messages stay invisible until it counts as gone, as any silent consumer does.
 func (k *leaseKeeper) giveBackAtGoodbye() {
-	if k.consumer.worksAfterGoodbye() {
+	if !k.consumer.traits.drains {
 		ordered := k.renewals.which(func(of *renewal) bool { return of.answer.isOrdered })
 		k.endLeases(ordered, leaseChange{lasts: session.SilenceMax, keeps: true, suspend: true})
 	}

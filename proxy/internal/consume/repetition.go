@@ -8,29 +8,24 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// An unanswered pop may have leased messages, which only the same attempt can free. A client names a new attempt after
-// an empty answer, so its receive fails instead, and the client repeats it.
-//
-// The unanswered pop may also be still on its way, and must then not free what the repetition has got. So a receive
-// fails only if all its pops were unconfirmed (protocol.FieldUnconfirmed), and it confirms none once it has ended.
+// A pop that repeats an attempt frees the messages of that attempt. One that is only late must not, and the leader
+// cannot tell them apart. So the pops of every push consumer are unconfirmed (protocol.FieldUnconfirmed) until the
+// leader asks, and a receive that has ended confirms none.
 
-// mayBeRepeated reports whether the client of a push receive can be made to repeat it. Ordered messages block others,
-// so for them it is enough that the client may do so.
-//
-// A balancer may take the repetition to another proxy, and a leader of 0.11 treats every pop as confirmed. So a receive
-// that has visibly passed a balancer is left out.
-func (r *receive) mayBeRepeated() bool {
-	switch {
-	case r.lite, r.push.queue != brokers.AnyQueue, !r.push.isDirect():
+// isUnconfirmed reports whether the pops of the receive may free no message.
+func (r *receive) isUnconfirmed() bool { return r.push != nil && !r.push.mayFreeMessages.Load() }
+
+// failsIfUnanswered reports whether an unanswered pop fails the receive. That pop may have leased messages, which only
+// the same attempt can free, and most clients name a new one after an empty answer. Ordered messages block others, so
+// for them it is enough that the client may repeat its attempt. A confirmed pop may still be on its way, and would free
+// what the repetition has got.
+func (r *receive) failsIfUnanswered() bool {
+	if !r.isUnconfirmed() || r.lite || r.push.queue != brokers.AnyQueue {
 		return false
-	case r.push.isOrdered:
-		return !r.consumer.hidesLostAnswers()
 	}
-	return r.consumer.repeatsFailedReceives()
+	attempts := r.consumer.traits.attempts
+	return attempts == sameAttempt || (attempts == anyAttempt && r.push.isOrdered)
 }
-
-// failsIfUnanswered reports whether an unanswered pop fails the receive. As long as it does, its pops are unconfirmed.
-func (r *receive) failsIfUnanswered() bool { return r.isRepeatable && !r.push.mayFreeMessages.Load() }
 
 // needsConfirmation reports whether the broker has taken a pop for the repetition of an attempt.
 func needsConfirmation(resp *remoting.Command) bool {

@@ -43,6 +43,7 @@ func New(cluster *brokers.Cluster, replies *memory.Budget) *Service {
 type consumer struct {
 	*session.Session
 	service       *Service
+	traits        traits
 	leases        leaseKeeper
 	assignments   assignments
 	lite          liteConsumer
@@ -53,7 +54,7 @@ type consumer struct {
 
 // NewConsumer is session.Options.NewConsumer.
 func (p *Service) NewConsumer(s *session.Session) session.Consumer {
-	c := &consumer{Session: s, service: p}
+	c := &consumer{Session: s, service: p, traits: traitsOf(s.Language, s.Version)}
 	c.leases.consumer, c.lite.consumer, c.instance.consumer = c, c, c
 	return c
 }

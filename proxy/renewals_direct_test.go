@@ -1,0 +1,138 @@
+package proxy
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/raftmq/raftmq/proxy/internal/consume"
+	"github.com/raftmq/raftmq/proxy/internal/session"
+	"github.com/raftmq/raftmq/remoting"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+// newDirectClient returns a client whose connection has carried several requests at once, and whose cache is empty.
+func newDirectClient(t *testing.T, language, version string) *pushClient {
+	return &pushClient{script: newScript(t), language: language, version: version, connection: newConnection().Begin().Begin(), batch: 1024}
+}
+
+// park starts a long poll. It returns the pop and its poll time, and a channel that is closed after the answer.
+func (c *pushClient) park(attempt string) (pop *remoting.Request, poll time.Duration, done chan struct{}) {
+	ctx, cancel := context.WithTimeout(c.context(), javaDeadline)
+	req := receiveRequest(attempt)
+	req.MessageQueue.Id, req.BatchSize, req.LongPollingTimeout = 0, c.batch, durationpb.New(consume.PollMax)
+	done = make(chan struct{})
+	go func() {
+		defer close(done)
+		defer cancel()
+		_ = c.proxy.ReceiveMessage(req, &answerStream{ctx: ctx})
+	}()
+
+	pop = <-c.pops
+	var h protocol.PopMessageHeader
+	c.decode(&h, pop)
+	return pop, time.Duration(h.PollTime) * time.Millisecond, done
+}
+
+// idle lets one long poll run out, and returns its poll time.
+func (c *pushClient) idle() time.Duration {
+	pop, poll, done := c.park("idle")
+	pass(poll)
+	pop.ReplyCode(protocol.PollingTimeout, "")
+	<-done
+	return poll
+}
+
+func TestAnEmptyCacheMeansNothingOnAnUnbrokenDirectConnection(t *testing.T) {
+	type row struct {
+		name      string
+		headers   []string
+		between   func(*pushClient)
+		isRenewed bool
+	}
+	nothing := func(*pushClient) {}
+	rows := []row{
+		{"nothing fails", nil, nothing, true},
+		{"the connection breaks", nil, (*pushClient).reconnect, false},
+		{"the telemetry stream ends", nil, func(c *pushClient) { session.Of(c.context()).Consumer.StreamEnded() }, false},
+		{"the receive times out", nil, func(*pushClient) { pass(javaDeadline + time.Second) }, false},
+	}
+	for _, header := range []string{"forwarded", "via", "x-forwarded-for", "x-forwarded-proto", "x-real-ip"} {
+		rows = append(rows, row{"a balancer sets " + header, []string{header, "any"}, nothing, false})
+	}
+	for _, tt := range rows {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newDirectClient(t, "GO", "5.1.4")
+				c.headers = tt.headers
+				c.receive("first", 0, 0, 10)
+				tt.between(c)
+				c.receive("second", 0, 0)
+				c.receive("third", 0, 0)
+				if got := c.renewedOffsets(); (len(got) > 0) != tt.isRenewed {
+					t.Errorf("renewed %v", got)
+				}
+			})
+		})
+	}
+}
+
+// The loop that Go has dropped gets a message and ends. The other one has asked just before, and has an empty cache.
+func TestASecondReceiveLoopLooksLikeNoFailure(t *testing.T) {
+	for _, after := range []time.Duration{0, 5 * time.Second, 19 * time.Second, consume.PollMax} {
+		t.Run(fmt.Sprint(after), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newDirectClient(t, "GO", "5.1.4")
+				dropped, _, droppedDone := c.park("dropped")
+				pass(after)
+				other, poll, otherDone := c.park("other")
+				c.give(dropped, 10)
+				<-droppedDone
+
+				pass(poll + 20*time.Millisecond)
+				other.ReplyCode(protocol.PollingTimeout, "")
+				<-otherDone
+				if poll := c.idle(); poll < consume.PollMax-2*time.Second {
+					t.Errorf("the remaining loop polls for %v", poll)
+				}
+				if got := c.renewedOffsets(); len(got) == 0 {
+					t.Error("the message of a running job is not renewed")
+				}
+			})
+		})
+	}
+}
+
+func TestOnlyGoPollsBrieflyBehindARelayWhileItIsIdle(t *testing.T) {
+	for _, tt := range []struct {
+		language, version string
+		want              string // whether its polls are short: at first, after a message, and two minutes later
+	}{
+		{"GO", "5.1.4", "true true true"},
+		{"JAVA", "5.0.7", "false true false"},
+		{"JAVA", "5.2.2", "false false false"},
+		{"RUBY", "1.0.0", "false false false"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := &pushClient{script: newScript(t), language: tt.language, version: tt.version, connection: newConnection(), batch: 1024}
+			isShort := func() bool {
+				c.reconnect()
+				return c.idle() < consume.PollMax/2
+			}
+			isShort()
+			isShort()
+
+			atFirst := isShort()
+			c.ack(c.receive("busy", 0, 0, 10)[0])
+			afterMessage := isShort()
+			c.alive(t.Context(), 2*time.Minute)
+			if got := fmt.Sprint(atFirst, afterMessage, isShort()); got != tt.want {
+				t.Errorf("%+v: got %s", tt, got)
+			}
+		})
+	}
+}
