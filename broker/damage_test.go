@@ -11,6 +11,7 @@ import (
 
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -145,6 +146,43 @@ func TestDamageOnAllMembersNeedsNoOperator(t *testing.T) {
 			t.Error("the leader has changed")
 		}
 	})
+}
+
+// The block of a quiet queue may cover hours of log.
+func TestReadersOfABlockInSlowRepairGoToAnotherMember(t *testing.T) {
+	for _, leads := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			g := newTestGroup(t, 3, nil)
+			leader := g.leader()
+			for range 3500 { // so many that the queue has a file
+				g.send(leader, "T", 0, "", "x", protocol.Success)
+			}
+			g.drain(leader, "T", 0)
+			g.pass(time.Minute)
+			victim := leader
+			if !leads {
+				victim = (leader + 1) % 3
+			}
+			m := g.members[victim]
+			if err := m.fs.FlipBit(fmt.Sprintf("/data/consumequeue/%d/0/%020d", m.broker.State().Topic("T").ID, 0), 333); err != nil {
+				t.Fatal(err)
+			}
+			_, release := m.fs.Hang(func(op vfs.Op) bool { return op.Kind == vfs.OpWrite && strings.Contains(op.Path, "consumequeue/") })
+			defer release()
+
+			resp, _ := g.pulled(victim, pullFields("drain", "T", 0, 7))
+			if !leads && (resp.Code != protocol.PullRetryImmediately || number(t, resp, "suggestWhichBrokerId") != 0) {
+				t.Errorf("from a follower: %d %s", resp.Code, resp.Remark)
+			}
+			g.pass(time.Second)
+			if g.leader() == victim {
+				t.Error("the member leads")
+			}
+			if resp, all := g.pulled(g.leader(), pullFields("drain", "T", 0, 7)); len(all) == 0 {
+				t.Errorf("from the leader: %d %s", resp.Code, resp.Remark)
+			}
+		})
+	}
 }
 
 // TestADamagedMessageOfAGroupOfOne: nobody has a copy. Consumers stop before the message, and an administrator can have them go on behind it.

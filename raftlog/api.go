@@ -88,6 +88,9 @@ func (n *Node) TransferLeadership(ctx context.Context, name string) error {
 // count on it in ConfirmWithout and when they change the members.
 func (n *Node) Decline() { n.declines.Store(true) }
 
+// ReadFailed says that this member could not serve a read which another member can. A leader hands over.
+func (n *Node) ReadFailed() { n.damage.failRead() }
+
 // Declines reports whether Decline is in effect.
 func (n *Node) Declines() bool { return n.declines.Load() }
 

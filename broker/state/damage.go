@@ -18,7 +18,7 @@ const damagedMark = "consumequeue.damaged"
 // markFormat is the content of that file if the damage is a block: topic id, queue id and the block's first ordinal.
 const markFormat = "%d %d %d\n"
 
-// mark makes the next start rebuild the queues and ends the process: err is damage that a read has met.
+// mark makes the next start rebuild the queues and ends the member: err is damage that a read has met.
 func (s *State) mark(err error) {
 	s.apply.Lock()
 	defer s.apply.Unlock()
@@ -51,7 +51,7 @@ func writeMark(fsys vfs.FS, dir string, block *consumequeue.BlockError) error {
 }
 
 // ShareDamageMark makes the stopped members in dirs check their consume queues at the next start if one of them has
-// met damage. One fault of a disk may have hit them all, and each would otherwise end their process once more.
+// met damage. One fault of a disk may have hit them all.
 func ShareDamageMark(fsys vfs.FS, dirs []string) {
 	isMarked := func(dir string) bool {
 		_, err := fsys.Stat(path.Join(dir, damagedMark))

@@ -26,7 +26,7 @@ const (
 
 // queueRepairer writes damaged blocks of the consume queues again from the log while the member serves. One fault
 // seldom hits only the block that a read has met, so it then checks all other blocks. The mark (damage.go) stays until
-// that check is complete, so a start repeats it. Damage that takes a rebuild ends the process.
+// that check is complete, so a start repeats it. Damage that takes a rebuild restarts the member.
 type queueRepairer struct {
 	state   *State
 	asked   chan repairRequest
@@ -80,6 +80,9 @@ func (r *queueRepairer) Await(block consumequeue.BlockError) error {
 		case err := <-request.done:
 			return err
 		case <-timeout.C:
+			if notify := r.state.opts.OnSlowRepair; notify != nil {
+				notify()
+			}
 			return consumequeue.ErrRepairing
 		case <-(*ctx).Done():
 			return &block

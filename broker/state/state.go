@@ -59,7 +59,9 @@ type Options struct {
 	OnInstall func()
 	// OnRepair is called after a damaged part of a consume queue was written again from the log. It must not block.
 	OnRepair func(damage string)
-	Logger   hclog.Logger
+	// OnSlowRepair is called when a read gives up waiting for such a repair. It must not block.
+	OnSlowRepair func()
+	Logger       hclog.Logger
 }
 
 // EnsureDefaults fills zero values.

@@ -1,7 +1,6 @@
 package pull
 
 import (
-	"errors"
 	"hash/maphash"
 	"strings"
 	"time"
@@ -14,7 +13,6 @@ import (
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/tier"
-	"github.com/raftmq/raftmq/raftlog/commitlog"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -129,7 +127,7 @@ func (q *pull) readLight(p *puller, r *rpc.Request) (res pullResult) {
 		res.status = statusFound
 	case err == nil, tier.IsReadFailure(err) && passed:
 		res.status = statusNoMatch
-	case errors.Is(err, commitlog.ErrCorrupt) && !q.leads: // another member has an intact copy
+	case isLocalDamage(err) && !q.leads: // another member has an intact copy
 		return homeResult(q)
 	default:
 		res.err = err

@@ -271,9 +271,14 @@ func (b *batchReader) stop(err error) {
 		if _, ok := errors.AsType[*state.GivenUpError](err); ok { // that is replicated and final, so a follower may say it too
 			b.res.status = statusGivenUp
 		}
-	case errors.Is(err, commitlog.ErrCorrupt) && !b.q.leads: // another copy has it (R-L6)
+	case isLocalDamage(err) && !b.q.leads: // another copy has it (R-L6)
 		*b.res = homeResult(b.q)
 	default:
 		b.res.err = err
 	}
+}
+
+// isLocalDamage reports whether a read has failed because of damage that other members do not have.
+func isLocalDamage(err error) bool {
+	return errors.Is(err, commitlog.ErrCorrupt) || errors.Is(err, consumequeue.ErrRepairing)
 }
