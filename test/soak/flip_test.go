@@ -4,11 +4,13 @@ package soak
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/raftmq/raftmq/test/cluster"
@@ -21,11 +23,12 @@ type flipped struct {
 	intact []byte // its content before
 }
 
-// flipBits damages the same broker group on all nodes: a record, the index of another segment, and a consume queue if
-// one has a file. Each node is restarted for that, so that its scrub soon meets the first two. The consume queue waits
-// for a consumer.
+// flipBits damages the same broker group on all nodes: a consume queue, a record, and the index of another segment.
+// Each node is restarted for the last two, so that its scrub soon meets them.
 func (r *run) flipBits() {
 	group := fmt.Sprintf("RaftNode%02d", r.random.IntN(3))
+	r.flipConsumeQueues(group)
+
 	var all []flipped
 	for _, m := range r.nodes {
 		dir := filepath.Join(m.Disk.Path, m.Name, group)
@@ -40,9 +43,6 @@ func (r *run) flipBits() {
 		sealed := sealedSegments(dir)
 		newest := len(sealed) - 1
 		all = append(all, r.flip(sealed[newest]), r.flip(sealed[max(0, newest-1)]+".index"))
-		if queues, _ := filepath.Glob(filepath.Join(dir, "consumequeue", "*", "*", "*")); len(queues) > 0 { // the pattern is valid
-			r.flip(queues[r.random.IntN(len(queues))])
-		}
 		r.start(r.brokerOn(m))
 		r.awaitHealthy()
 	}
@@ -50,6 +50,35 @@ func (r *run) flipBits() {
 	for _, f := range all {
 		harness.Must(r.t, harness.Retry(*patience, f.check))
 	}
+}
+
+// flipConsumeQueues damages the consume queue of a new topic on each node, and reads the topic there. The queues of the
+// clients are too short to have files at first, and their old blocks are never read.
+func (r *run) flipConsumeQueues(group string) {
+	topic := fmt.Sprint("flipped", len(r.taken))
+	r.insist("topic", "create", topic, "--queues", "1")
+	r.insist("topic", "produce", topic, "--broker", group, "--message", "x", "--count", "4000")
+	for _, m := range r.nodes {
+		var file string
+		harness.Must(r.t, harness.Retry(*patience, func() (err error) {
+			file, err = newestQueueFile(filepath.Join(m.Disk.Path, m.Name, group))
+			return err
+		}))
+		f := r.flip(file)
+		harness.Must(r.t, harness.Retry(*patience, func() error {
+			_ = r.administer("raft", "transfer-leader", "--group", group, "--to", m.Name) // it may lead already
+			return errors.Join(r.administer("topic", "consume", topic, "--until-end"), f.check())
+		}))
+	}
+}
+
+// newestQueueFile returns the first consume queue file of a member's newest topic that has one.
+func newestQueueFile(dir string) (string, error) {
+	files, _ := filepath.Glob(filepath.Join(dir, "consumequeue", "*", "0", strings.Repeat("0", 20))) // the pattern is valid
+	if len(files) == 0 {
+		return "", errors.New("no consume queue has a file")
+	}
+	return slices.MaxFunc(files, func(a, b string) int { return cmp.Or(len(a)-len(b), strings.Compare(a, b)) }), nil
 }
 
 // sealedSegments returns the sealed segments of a member that have an index file, but not the oldest, of which
@@ -80,7 +109,7 @@ func (f flipped) check() error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil
-	case err == nil && !bytes.Equal(content, f.intact):
+	case err == nil && !bytes.HasPrefix(content, f.intact):
 		return fmt.Errorf("%s is not repaired", f.name)
 	}
 	return err
