@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
@@ -176,7 +177,8 @@ func (w *damageWatch) leave(ctx context.Context) bool {
 		w.lagRounds++
 		return false
 	}
-	if !w.stepDown(ctx) {
+	awaitsSpace := vfs.IsFull(damage.err) // a copy exists, and retention makes room to keep the damaged bytes
+	if !w.stepDown(ctx) || awaitsSpace {
 		return false
 	}
 	w.quarantine(damage.DamageError)

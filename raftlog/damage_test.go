@@ -191,7 +191,7 @@ func TestRL2_DamageOfWhatIsNotAppliedIsFoundAtTheStart(t *testing.T) {
 		c.converged(5 * time.Second)
 		c.pass(3 * time.Second) // the durable mark passes them
 		f := c.followers()[0]
-		bad := c.rot(f, f.node.Status().AppliedIndex-50)
+		bad := c.rotEverywhere(f.node.Status().AppliedIndex - 50)
 		if f.node.store.log.FlushedIndex() < bad {
 			t.Fatal("not flushed")
 		}
@@ -233,7 +233,9 @@ func TestRL2_DamageOfTheLastAppliedIsFoundAtTheStart(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-				c.flipAt(files, pos-commitlog.RecordHeaderSize)
+				for _, tn := range c.nodes { // so that nobody has a copy
+					c.flipAt(tn.fs, pos-commitlog.RecordHeaderSize)
+				}
 				if _, err := c.tryStart(f.name, nil); !errors.Is(err, ErrQuarantined) {
 					t.Errorf("start over entry %d, whose header is bad: %v", bad, err)
 				}
@@ -263,7 +265,7 @@ func TestRL2_DamageThatTheStateMeetsIsFoundAtTheStart(t *testing.T) {
 		c.converged(5 * time.Second)
 		c.pass(3 * time.Second)
 		f := c.followers()[0]
-		c.rot(f, 20)
+		c.rotEverywhere(20)
 		c.kill(f.name)
 		if _, err := c.tryStart(f.name, func(o *Options) { o.Applier = remade{o.Applier.(*testState)} }); !errors.Is(err, ErrQuarantined) {
 			t.Errorf("start of a state that reads the bad entry: %v", err)

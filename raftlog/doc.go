@@ -30,9 +30,9 @@
 //
 // The watchers run beside all that. watchdog.go cuts off a member whose storage hangs, deathwatch.go elects at once when the leader's process died,
 // silence.go after exactly one timeout when it is silent, and laggards.go finds members that do not advance.
-// scrub.go looks for damage, recordrepair.go replaces damaged records, damage.go leaves the group if that fails,
-// quarantine.go keeps the member away
-// then, and imagerepair.go replaces images that have rotted, with a copy or from the log (imagerebuild.go).
+// scrub.go looks for damage, recordrepair.go and startrepair.go replace damaged records, damage.go leaves the group if
+// that fails, quarantine.go keeps the member away then, and imagerepair.go replaces images that have rotted, with a
+// copy or from the log (imagerebuild.go).
 // retention.go cuts the log, in the last resort without a snapshot (imagewaiver.go). lease.go and confirm.go say
 // whether a leader still leads.
 //

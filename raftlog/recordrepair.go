@@ -68,23 +68,28 @@ func (r *recordRepair) repair(ctx context.Context, damage *commitlog.DamageError
 	if err != nil {
 		return err
 	}
+	if err := r.replace(ctx, damage, repair.Position, repair.Damaged(), from, repair.Finish); !errors.Is(err, commitlog.ErrNotFound) {
+		return err
+	}
+	return nil
+}
 
+// replace keeps the damaged bytes that begin at position, has finish write the copies, and reports the repair.
+func (r *recordRepair) replace(ctx context.Context, damage *commitlog.DamageError, position offset.Physical, damaged []byte,
+	from ServerID, finish func() error) error {
 	// 1. Keep the damaged bytes. After a crash, the damage is found and repaired again.
-	damaged := repair.Damaged()
-	file, err := r.keepInTime(ctx, repair.Position, damaged)
+	file, err := r.keepInTime(ctx, position, damaged)
 	if err != nil {
 		return fmt.Errorf("the damaged bytes cannot be kept: %w", err)
 	}
 	// 2. Replace them. After a crash, each record is repaired or still damaged.
-	if err := repair.Finish(); errors.Is(err, commitlog.ErrNotFound) {
-		return nil
-	} else if err != nil {
+	if err := finish(); err != nil {
 		return fmt.Errorf("%w: %w", errBeyondRepair, err)
 	}
 
-	r.done = append(r.done[max(0, len(r.done)-repairsMax):], repairedRange{repair.Position, repair.Position + offset.Physical(len(damaged))})
+	r.done = append(r.done[max(0, len(r.done)-repairsMax):], repairedRange{position, position + offset.Physical(len(damaged))})
 	r.logger.Warn("damaged record replaced with a copy from another member; check the disk",
-		"file", damage.File, "physicalOffset", int64(repair.Position), "bytes", len(damaged), "from", from, "kept", file)
+		"file", damage.File, "physicalOffset", int64(position), "bytes", len(damaged), "from", from, "kept", file)
 	r.notify(Notice{Kind: NoticeRepaired, Member: from, Text: damage.Error()})
 	return nil
 }
@@ -96,23 +101,31 @@ func (r *recordRepair) begin(damage *commitlog.DamageError) (*commitlog.Repair, 
 	}
 	r.store.log.SetCommitted(r.commit())
 	repair, err := r.store.log.BeginRepair(damage.Position)
-	wasRepaired := slices.ContainsFunc(r.done, func(d repairedRange) bool { return d.first <= damage.Position && damage.Position < d.end })
 	switch {
 	case err != nil:
 		return nil, err
-	case repair == nil && wasRepaired:
+	case repair == nil && r.wasRepaired(damage):
 		return nil, nil
 	case repair == nil:
 		return nil, errors.New("the disk returns other bytes with each read")
-	case wasRepaired:
-		return nil, errors.New("the record was repaired before, and is damaged again")
 	}
+	return repair, r.distrust(damage)
+}
 
+func (r *recordRepair) wasRepaired(damage *commitlog.DamageError) bool {
+	return slices.ContainsFunc(r.done, func(d repairedRange) bool { return d.first <= damage.Position && damage.Position < d.end })
+}
+
+// distrust returns an error if the damage of this disk keeps coming back.
+func (r *recordRepair) distrust(damage *commitlog.DamageError) error {
+	if r.wasRepaired(damage) {
+		return errors.New("the record was repaired before, and is damaged again")
+	}
 	kept, err := r.kept()
 	if err == nil && len(kept) >= repairsMax && kept[len(kept)-repairsMax] > time.Now().UTC().Add(-repairWindow).Format(damagedTime) {
 		err = fmt.Errorf("the disk has needed %d repairs within %v", repairsMax, repairWindow)
 	}
-	return repair, err
+	return err
 }
 
 // fetch has repair accept a copy of each record, and returns the member that gave the last one.

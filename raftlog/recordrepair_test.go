@@ -4,8 +4,10 @@ import (
 	"errors"
 	"math/rand/v2"
 	"path"
+	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -102,6 +104,31 @@ func TestARepairWaitsForTheMemberWithTheCopy(t *testing.T) {
 		if c.waitLeader() == leader {
 			t.Error("the leader has not handed over")
 		}
+	})
+}
+
+func TestARepairWaitsForDiskSpace(t *testing.T) {
+	bubbleOf(t, uncached, func(t *testing.T, c *testCluster) {
+		c.sendTexts("a", 100)
+		c.converged(5 * time.Second)
+		leader := c.leader()
+		freeSpace := leader.fs.AddHook(func(op *vfs.Op) error {
+			if op.Kind == vfs.OpWrite && strings.Contains(op.Path, damagedDir) {
+				return syscall.ENOSPC
+			}
+			return nil
+		})
+		if _, err := leader.node.store.log.Entry(c.rot(leader, 10)); !errors.Is(err, commitlog.ErrCorrupt) {
+			t.Fatalf("the read has ended with %v", err)
+		}
+		c.pass(time.Minute)
+		if c.waitLeader() == leader {
+			t.Error("the leader has not handed over")
+		}
+		freeSpace()
+		c.pass(2 * damageRetry)
+		c.wantKept(leader, 1)
+		c.mustRead(leader, 10)
 	})
 }
 

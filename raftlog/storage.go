@@ -80,8 +80,8 @@ type installMark struct {
 }
 
 // open recovers log and stable store, completes an install that a crash interrupted, and starts the Applier.
-func (s *storage) open(o *Options, id identity, h host) error {
-	err := s.openFiles(o, id, h)
+func (s *storage) open(o *Options, id identity, h host, repair *startRepair) error {
+	err := s.openFiles(o, id, h, repair)
 	if err == nil {
 		err = s.start(h)
 	}
@@ -91,11 +91,15 @@ func (s *storage) open(o *Options, id identity, h host) error {
 	return err
 }
 
-func (s *storage) openFiles(o *Options, id identity, h host) (err error) {
+func (s *storage) openFiles(o *Options, id identity, h host, repair *startRepair) (err error) {
 	if err := vfs.MakeDir(o.FS, path.Join(o.Dir, logDir)); err != nil {
 		return err
 	}
-	if s.log, err = openLog(o, id, h.damaged); err != nil {
+	s.log, err = openLog(o, id, h.damaged)
+	for damage := new(commitlog.DamageError); errors.As(err, &damage) && repair.try(damage, nil); {
+		s.log, err = openLog(o, id, h.damaged)
+	}
+	if err != nil {
 		return err
 	}
 	if s.stable, err = stable.Open(o.RealDir, h.Fatal); errors.Is(err, stable.ErrDamaged) {

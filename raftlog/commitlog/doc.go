@@ -17,7 +17,7 @@
 // leaves that cache alone (read_once.go). The keeper (keeper.go) preallocates, moves the durable mark in the side file (sidefile.go) and writes index files
 // (indexfile.go); where the records of sealed segments begin is read from those when it is needed (places.go, pages.go). Open (open.go) follows the records (scan.go), decides between torn and damaged (recover.go) and
 // acts. Truncation and reset (truncate.go, files.go) and retention (retain.go) change several files; an intent in
-// the side file makes the first two atomic, and a start finishes them (reset_finish.go). A Repair (repair.go) replaces damaged records by proven copies.
+// the side file makes the first two atomic, and a start finishes them (reset_finish.go). A Repair (repair.go, repair_start.go) replaces damaged records by proven copies.
 // Verify (verify.go) is Open without acting, with every byte read.
 // docs/format/commitlog.md has the byte tables.
 //

@@ -45,6 +45,8 @@ type DamageError struct {
 	Position offset.Physical
 	Reason   string
 	Cause    error // of a read that failed, else nil
+
+	index offset.Index // of the record that begins at Position, or 0 if the damage is not known to be that of a record
 }
 
 func (e *DamageError) Error() string {

@@ -18,7 +18,7 @@ type found struct {
 
 // damaged describes what a read of f met, unless it is an error of reading.
 func (f found) damaged(reason string) error {
-	return &DamageError{File: f.seg.name, Position: f.at.position, Reason: reason}
+	return &DamageError{File: f.seg.name, Position: f.at.position, Reason: reason, index: f.at.index}
 }
 
 // read reads size bytes from the start of f. It allocates: the result is the caller's.

@@ -143,7 +143,7 @@ func (r *recovery) loadSealed(seg *segment, end place, lazy bool) error {
 	case err != nil:
 		return err
 	case bad != nil:
-		return &DamageError{File: seg.name, Position: got.position, Reason: "sealed segment: " + bad.Error()}
+		return &DamageError{File: seg.name, Position: got.position, Reason: "sealed segment: " + bad.Error(), index: got.index}
 	case got != end:
 		return &DamageError{File: seg.name, Position: got.position,
 			Reason: fmt.Sprintf("ends at index %d, the next segment begins with index %d at %s", got.index, end.index, end.position)}
@@ -228,7 +228,7 @@ func (r *recovery) loadLast(seg *segment) error {
 		if bad != nil {
 			reason = "below the durable mark " + r.side.mark.String() + ": " + bad.Error()
 		}
-		return &DamageError{File: seg.name, Position: end.position, Reason: reason}
+		return &DamageError{File: seg.name, Position: end.position, Reason: reason, index: end.index}
 	}
 	if r.side.clean && end.position == r.side.mark && bad != nil {
 		// Closed in order: nothing behind the mark was ever unsynced.
@@ -253,7 +253,7 @@ func (r *recovery) judgeTail(seg *segment, bad error) error {
 		return err
 	}
 	if ok {
-		return &DamageError{File: seg.name, Position: r.end.position,
+		return &DamageError{File: seg.name, Position: r.end.position, index: r.end.index,
 			Reason: fmt.Sprintf("%v, but a valid record begins at %s, more than %d bytes behind", bad, found, r.side.window)}
 	}
 	r.torn, r.bad = dirty || r.side.reach != 0, bad

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/raftmq/raftmq/internal/offset"
+	"github.com/raftmq/raftmq/internal/vfs"
 )
 
 // A damaged record is replaced by another member's copy only if all of this holds (design D10):
@@ -17,6 +18,8 @@ import (
 //  4. Both members have the same header at the witness, the first intact header at or after the last damaged record.
 //     Logs that agree on the term of one index agree on all earlier entries (Raft's Log Matching Property), so this
 //     proves the term of a record whose own header is lost.
+//
+// At a start (repair_start.go), the other member's word takes the place of this one's in rule 1.
 
 // A repair covers at most so many adjacent records, and ends with the record that reaches so many bytes.
 const (
@@ -177,8 +180,10 @@ func (r *Repair) Missing() (indexes []offset.Index) {
 }
 
 // Damaged returns the bytes of all the records as they were found.
-func (r *Repair) Damaged() (all []byte) {
-	for _, d := range r.records {
+func (r *Repair) Damaged() []byte { return foundBytes(r.records) }
+
+func foundBytes(records []damagedRecord) (all []byte) {
+	for _, d := range records {
 		all = append(all, d.bytes...)
 	}
 	return all
@@ -194,15 +199,30 @@ func (r *Repair) Accept(index offset.Index, offered []byte) error {
 	if !bytes.Equal(witness, r.witness) {
 		return fmt.Errorf("%w: the logs differ at entry %d", ErrWrongCopy, r.Witness)
 	}
-	here := found{seg: &segment{name: "the copy"}, at: d.at, size: int64(len(d.bytes))}
-	if _, err := r.log.checkRecord(here, record); err != nil {
-		return fmt.Errorf("%w: %v", ErrWrongCopy, err)
+	if err := checkCopy(record, r.log.seed, d.at); err != nil {
+		return err
 	}
-	_, lost := r.log.checkHeader(here, d.bytes)
+	_, lost := decodeHeader(d.bytes, r.log.seed, d.at.position)
 	if lost == nil && !bytes.Equal(record[:RecordHeaderSize], d.bytes[:RecordHeaderSize]) {
 		return fmt.Errorf("%w: it has another header", ErrWrongCopy)
 	}
 	d.copy = record
+	return nil
+}
+
+// checkCopy returns ErrWrongCopy unless record is exactly one intact record that belongs at this place.
+func checkCopy(record []byte, group seed, at place) error {
+	h, err := decodeHeader(record, group, at.position)
+	switch {
+	case err != nil:
+	case h.index != at.index || h.size() != int64(len(record)):
+		err = fmt.Errorf("it has index %d and %d bytes", h.index, h.size())
+	default:
+		err = h.verifyData(record[RecordHeaderSize:])
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %v", ErrWrongCopy, err)
+	}
 	return nil
 }
 
@@ -230,23 +250,46 @@ func (r *Repair) Finish() error {
 	}
 	defer f.seg.release()
 
-	for _, d := range r.records {
-		first, end := differingSpan(d.bytes, d.copy)
-		err := l.calls.watch(func() error {
-			_, err := f.seg.file.WriteAt(d.copy[first:end], f.seg.fileOffset(d.at.position)+int64(first))
-			return err
-		})
-		if err != nil {
-			return l.fail(err)
-		}
+	err = l.calls.watch(func() error {
+		return errors.Join(l.restoreSegmentHeader(f.seg), writeCopies(f.seg.file, f.seg.first.position, r.records))
+	})
+	if err != nil {
+		return l.fail(err)
 	}
 	if err := l.syncLocked(f.seg); err != nil {
 		return err
 	}
+	l.noteRepair()
+	return nil
+}
+
+// restoreSegmentHeader writes the header of seg again if it is damaged too, as after the loss of the file's first
+// block. Only a start reads it, and would quarantine the member.
+func (l *Log) restoreSegmentHeader(seg *segment) error {
+	want, got := appendSegmentHeader(nil, segmentHeader{l.opts.Group, l.opts.Instance, seg.first}), make([]byte, SegmentHeaderSize)
+	if _, err := seg.file.ReadAt(got, 0); err != nil || bytes.Equal(got, want) {
+		return nil // the records can be repaired all the same
+	}
+	_, err := seg.file.WriteAt(want, 0)
+	return err
+}
+
+// writeCopies writes over the wrong bytes of records in the segment that begins at base.
+func writeCopies(segment vfs.File, base offset.Physical, records []damagedRecord) error {
+	for _, d := range records {
+		first, end := differingSpan(d.bytes, d.copy)
+		if _, err := segment.WriteAt(d.copy[first:end], SegmentHeaderSize+int64(d.at.position-base)+int64(first)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// noteRepair has the reads under way begin again, and drops what readers share.
+func (l *Log) noteRepair() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.removals++ // reads under way begin again, and what readers share is dropped
-	return nil
+	l.removals++
 }
 
 // differingSpan returns the shortest range outside which a and b, of the same length, are equal.

@@ -15,7 +15,6 @@ rounds=${1:-3} events=("${@:2}") port=${PORT:-25600} backlog=${BACKLOG:-200000}
 . scripts/measure/members.sh
 trap 'kill $(jobs -p) 2>/dev/null || true; finish' EXIT
 
-dev() { "$raftmq" dev "$@" --dir "$dir"; }
 pids() { dev status | awk '$1 == "RaftNode00" { print $3 }'; }
 admins() { dev status | awk '$1 == "RaftNode00" { print $9 }'; }
 megabytes() { du -cm "$dir"/n?/*/commitlog 2>/dev/null | tail -1 | cut -f 1 || true; } # a file can vanish meanwhile

@@ -26,6 +26,17 @@ group() {
   "$1" dev up --dir "$dir" >/dev/null
 }
 
+dev() { "$raftmq" dev "$@" --dir "$dir"; }
+# field COLUMN WHO: of the first member with that name or role.
+field() {
+  dev status -o wide | awk -v name="$1" -v who="$2" '
+    NR == 1 { at = index($0, name) }
+    !found && ($1 == who || $3 == who) { split(substr($0, at), words, " "); print words[1]; found = 1 }'
+}
+# metric NAME WHO
+metric() { curl -sf "http://$(field ADMIN "$2")/metrics" | awk -v name="$1{" 'index($0, name) == 1 { printf "%.0f\n", $2 }'; }
+log_megabytes() { echo $(($(metric raftmq_log_bytes "$1") / 1000000)); }
+
 bench() { "$raftmq" bench "$@" --no-progress -o csv; }
 
 # column NAME [STREAM]: a value of the bench report on the standard input, of its first stream or the one that is named.

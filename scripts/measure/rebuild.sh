@@ -12,7 +12,6 @@ messages=${1:-1700000} rounds=${2:-3} port=${PORT:-25600}
 # shellcheck source=scripts/measure/members.sh
 . scripts/measure/members.sh
 
-dev() { "$raftmq" dev "$@" --dir "$dir"; }
 of_leader() { dev status | awk -v column="$1" '$3 == "leader" { print $column }'; }
 copy() { cp -r --sparse=always "$1" "$work/copy" && sync -f "$work/copy"; } # without the space that the log has only reserved
 

@@ -13,16 +13,6 @@ port=${PORT:-25600} topic=size lookups=500
 # shellcheck source=scripts/measure/members.sh
 . scripts/measure/members.sh
 
-dev() { "$raftmq" dev "$@" --dir "$dir"; }
-# field COLUMN WHO: of the first member with that name or role.
-field() {
-  dev status -o wide | awk -v name="$1" -v who="$2" '
-    NR == 1 { at = index($0, name) }
-    !found && ($1 == who || $3 == who) { split(substr($0, at), words, " "); print words[1]; found = 1 }'
-}
-# metric NAME WHO
-metric() { curl -sf "http://$(field ADMIN "$2")/metrics" | awk -v name="$1{" 'index($0, name) == 1 { printf "%.0f\n", $2 }'; }
-log_megabytes() { echo $(($(metric raftmq_log_bytes "$1") / 1000000)); }
 note() { printf '%s\t%s\t%s\n' "$1" "$size" "$2" | tee -a "$work/rows" >&2; }
 send() { "$work/lookups" "$(field CLIENT leader)" $topic fill "$1"; }
 
@@ -56,15 +46,6 @@ start_leader() {
   until bench produce --topic $topic --warmup 0s --messages 1 2>/dev/null; do sleep 0.1; done
 }
 
-# repair overwrites a byte in a file of queue 0, has the leader find that, and returns when the byte is restored.
-repair() {
-  local file at=$((20 * 1020))
-  file=$(find "$data" -path '*/consumequeue/*/0/*' -type f -size +30k | sort | sed -n 1p)
-  printf '\377' | dd of="$file" bs=1 seek=$at conv=notrunc status=none
-  "$work/lookups" "$(field CLIENT "$leader")" $topic read $((10#$(basename "$file") + 20 * 50)) >&2
-  [ "$(od -An -tx1 -j $at -N 1 "$file")" = " 00" ] || { echo "$file was not repaired" >&2 && kill $$; }
-}
-
 # follow MEGABYTES: starts the follower, and returns when its log has grown by so much.
 follow() {
   dev start "$follower" --timeout 1s >/dev/null 2>&1 || true # it is not ready before it has caught up
@@ -93,9 +74,6 @@ for size; do
   send 100000 # which the restart finds behind its checkpoint
   dev kill "$leader" >/dev/null
   timed "Restart after a kill" leader start_leader
-  before=$(ticks leader)
-  note "Repair of a damaged consume queue, s" "$(seconds repair)"
-  note "Repair of a damaged consume queue, s of CPU" "$(awk -v ticks=$(($(ticks leader) - before)) 'BEGIN { printf "%.1f\n", ticks / 100 }')"
   timed "A follower fetches a tenth of the log" follower follow $((size / 10))
   fetched=$(log_megabytes "$follower")
   dev kill "$follower" >/dev/null

@@ -1,4 +1,4 @@
-// Command lookups sends the requests whose cost scripts/measure/size.sh measures on a long log.
+// Command lookups sends the requests whose cost scripts/measure/size.sh and repair.sh measure on a long log.
 //
 //	lookups ADDRESS TOPIC fill COUNT     sends messages of 100 bytes with one key
 //	lookups ADDRESS TOPIC recall COUNT   schedules messages, and recalls each at once

@@ -92,13 +92,18 @@ var raftlogMutants = []mutant{
 	},
 	{
 		name: "repair-takes-damaged-copy", what: "a damaged record is replaced by a copy whose checksums are wrong",
-		file: "raftlog/commitlog/repair.go", is: "r.log.checkRecord(here, record); err != nil {", becomes: "r.log.checkRecord(here, record); false {",
+		file: "raftlog/commitlog/repair.go", is: "err = h.verifyData(record[RecordHeaderSize:])", becomes: "err = nil",
 		pkg: commitlogTests, test: "TestAWrongCopyIsNeverAccepted",
 	},
 	{
 		name: "repair-takes-other-data", what: "a damaged record is replaced by another record of the same term and size",
 		file: "raftlog/commitlog/repair.go", is: "if lost == nil && !bytes.Equal(", becomes: "if false && lost == nil && !bytes.Equal(",
 		pkg: commitlogTests, test: "TestAWrongCopyIsNeverAccepted",
+	},
+	{
+		name: "start-repair-trusts-any-log", what: "a start replaces damaged records by those of another history",
+		file: "raftlog/commitlog/repair_start.go", is: "if lost == nil && !bytes.Equal(", becomes: "if false && lost == nil && !bytes.Equal(",
+		pkg: commitlogTests, test: "TestAStartAcceptsNoWrongCopy",
 	},
 	{
 		name: "repair-not-synced", what: "a repaired record is damaged again after a power cut",

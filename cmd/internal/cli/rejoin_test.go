@@ -104,14 +104,14 @@ func flip(t *testing.T, file string, at int64) {
 	}
 }
 
-// TestRL5_RejoinAfterDamage (R-L2, R-L5): a member with a bad record does not start, says where it is damaged and what brings it back; that
+// TestRL5_RejoinAfterDamage (R-L2, R-L5): a member with a bad segment does not start, says where it is damaged and what brings it back; that
 // command does, and keeps the damaged files.
 func TestRL5_RejoinAfterDamage(t *testing.T) {
 	t.Parallel()
 	c := newRejoinCluster(t)
 	id := c.kill()
 	segment := filepath.Join(c.member(id), commitlogDir, "00000000000000000000")
-	flip(t, segment, 64+4)
+	flip(t, segment, 24) // in the identity of the segment, of which no other member has a copy
 	r := harness.Run(t, "broker", "-c", filepath.Join(c.dir, dev.ClusterFile), "--node", id, "--data", c.dir)
 	want := "next step, while the other members serve: raftmq raft rejoin -c " + filepath.Join(c.dir, dev.ClusterFile) + " --node " + id + " --data " + c.dir
 	if r.Code != command.ExitQuarantined || !strings.Contains(r.Stderr, segment) || !strings.Contains(r.Stderr, "position 00000000000000000000") || !strings.Contains(r.Stderr, want) {

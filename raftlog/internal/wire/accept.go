@@ -105,7 +105,7 @@ func (n *Network) serve(l *link) {
 	case purposeStream:
 		n.member.Stream(l.from, l)
 	case purposeImage:
-		n.serveCopies(l)
+		n.serveImage(l)
 	case purposeGuest:
 		n.member.Guest(l)
 	}

@@ -44,7 +44,7 @@ const (
 	purposeInstall
 	purposeBootstrap
 	purposeStream
-	purposeImage // copies of images and records that are damaged elsewhere
+	purposeImage // copies of images that are damaged elsewhere
 	purposeGuest // a stream from outside the group (guest.go)
 	purposes
 )

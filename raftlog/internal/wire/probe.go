@@ -108,6 +108,12 @@ func (n *Network) serveBootstrap(l *link) {
 			n.callBack.Store(true)
 			return
 		}
+		if kind == frameWantRecord && n.member.Record != nil {
+			if n.serveRecord(l, body) != nil {
+				return
+			}
+			continue
+		}
 		answer, err := n.bootstrapAnswer(l.from, kind, body)
 		if err != nil || l.send(answer) != nil {
 			return

@@ -13,7 +13,8 @@ import (
 	"github.com/raftmq/raftmq/raftlog/commitlog"
 )
 
-// A member with damaged records asks for copies on an image connection, one after the other:
+// A member with damaged records asks for copies on a bootstrap connection, one after the other. Any other connection
+// would need its standing, which a member that cannot open its log does not know.
 //
 //	→ want record   u64 index, u64 index of the witness
 //	← record        u8 code, then the result of commitlog.Log.CopyForRepair, or the reason why there is none
@@ -35,7 +36,7 @@ type FetchRecord func(index, witness offset.Index) ([]byte, error)
 
 // Records connects to the peer, and returns what take does with its copies of records.
 func (p *Peer) Records(ctx context.Context, take func(FetchRecord) error) error {
-	l, err := p.dial(ctx, purposeImage)
+	l, err := p.dial(ctx, purposeBootstrap)
 	if err != nil {
 		return err
 	}
@@ -73,29 +74,11 @@ func (l *link) fetchRecord(index, witness offset.Index) ([]byte, error) {
 	return nil, fmt.Errorf("%w: %.255s", ErrNoCopy, body[1:])
 }
 
-// serveCopies serves an image connection, on which a member asks for a snapshot or for records.
-func (n *Network) serveCopies(l *link) {
-	for {
-		l.SetReadDeadline(time.Now().Add(progressTimeout))
-		header, err := l.r.Peek(frameHeaderBytes)
-		if err != nil {
-			return
-		}
-		if frameKind(header[frameHeaderBytes-1]) != frameWantRecord || n.member.Record == nil {
-			n.serveImage(l)
-			return
-		}
-		if n.serveRecord(l) != nil {
-			return
-		}
-	}
-}
-
-func (n *Network) serveRecord(l *link) error {
-	body, err := readFrame(l.r, frameWantRecord, smallFrameMax)
+// serveRecord answers a request for a record.
+func (n *Network) serveRecord(l *link, body []byte) error {
 	s := scanner{src: body}
 	index, witness := offset.Index(s.uint64()), offset.Index(s.uint64())
-	if err := errors.Join(err, s.end()); err != nil {
+	if err := s.end(); err != nil {
 		return err
 	}
 
