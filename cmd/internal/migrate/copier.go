@@ -43,6 +43,11 @@ type copier struct {
 	verifiedAt time.Time // when checkForRestart succeeded last
 	direct     directValues
 	hasLeftOut bool // a superseded value, and has warned of it
+
+	// consumedFrom has the offset.Queue in the old queue from which each moved consumer group is known to have consumed
+	// the copies that have expired.
+	consumedFrom sync.Map
+
 	sync.Mutex
 	copierState
 	interrupt context.CancelFunc // ends the pull that waits for new messages; may be nil

@@ -18,11 +18,14 @@ import (
 type storedOffsets map[reading]offset.Queue
 
 // readStoredOffsets leaves out a broker that does not tell them. Expired copies are then made again for every group.
-func readStoredOffsets(ctx context.Context, c *client.Client, new []broker) *storedOffsets {
+func (m *Mirror) readStoredOffsets(ctx context.Context, new []broker) *storedOffsets {
 	stored := storedOffsets{}
 	for _, b := range new {
 		var table protocol.ConsumerOffsetTable
-		if ask(ctx, c, b.addr, protocol.CodeGetAllConsumerOffset, nil, &table) != nil {
+		if err := ask(ctx, m.to, b.addr, protocol.CodeGetAllConsumerOffset, nil, &table); err != nil {
+			if ctx.Err() == nil && !m.hasWarnedOfOffsets.Swap(true) {
+				m.warn(fmt.Sprintf("broker %s does not list its consumer offsets, so consumed copies that have expired there may be made again: %v", b.name, err))
+			}
 			continue
 		}
 		for key, queues := range table.OffsetTable {
@@ -39,15 +42,60 @@ func readStoredOffsets(ctx context.Context, c *client.Client, new []broker) *sto
 // group had read them. Once the group has moved, its own offset no longer shows that.
 func overrunGroup(group string) string { return hashedProgressGroup("overrun@" + group) }
 
+// shiftedGroup is the consumer group that records a group's offset in the old queue, plus the shift of the copy. The sum
+// is stored because a broker accepts no offset beyond the end of its queue. It is needed only once direct messages lie
+// between the group's copies; until then it equals the offset of the progress group.
+func shiftedGroup(group string) string { return hashedProgressGroup("shifted@" + group) }
+
+// shift is by how much the offsets of the latest copies exceed those of their originals.
+func (p place) shift() offset.Queue { return p.copies - p.next }
+
 // hasConsumedExpired reports whether a group has consumed in the new cluster what is missing there: the messages from
-// read, its offset in the old queue, to p.floor. oldest is the first offset of the new queue.
-func (l *copier) hasConsumedExpired(p place, group string, read, oldest offset.Queue) bool {
+// read, its offset in the old queue, to p.floor. That requires read to be the offset that was carried over.
+func (l *copier) hasConsumedExpired(p place, group string, read offset.Queue) bool {
+	if from, isKnown := l.consumedFrom.Load(group); isKnown { // the shift may have changed since
+		return read >= from.(offset.Queue)
+	}
 	stored := *l.m.stored.Load()
 	own, hasOffset := stored[reading{group, l.to}]
 	_, wasOverrun := stored[reading{overrunGroup(group), l.to}]
-	carried := stored[reading{progressGroup(group), l.to}]
-	hadCopies := p.floor-read <= min(p.floorAt, oldest)-carried // otherwise the old offset was reset since it was carried over
-	return hasOffset && own >= p.floorAt && hadCopies && !wasOverrun
+	if !hasOffset || own < p.floorAt || wasOverrun || p.rewound != none {
+		return false
+	}
+
+	shifted, isShifted := stored[reading{shiftedGroup(group), l.to}]
+	if !isShifted {
+		shifted = stored[reading{progressGroup(group), l.to}]
+	}
+	if read != max(shifted-p.firstShift, p.first) {
+		return false
+	}
+	l.consumedFrom.Store(group, read)
+	return true
+}
+
+// noteShifted brings the offset of shiftedGroup up to date, after c was carried over for group.
+func (l *copier) noteShifted(ctx context.Context, group string, c carried) error {
+	is := l.state()
+	read := max(c.read, is.first)
+	if c.read == none || read > is.next || is.rewound != none || is.rewindTo != none || l.isCompacted() {
+		return nil
+	}
+	shifted := read + is.shift()
+	recorded, exists := (*l.m.stored.Load())[reading{shiftedGroup(group), l.to}]
+	if !exists {
+		recorded = c.at
+	}
+	if shifted == recorded || shifted < 0 {
+		return nil
+	}
+
+	if !exists {
+		if err := l.m.to.Admin().CreateGroup(ctx, "", protocol.DefaultSubscriptionGroupConfig(shiftedGroup(group))); err != nil {
+			return err
+		}
+	}
+	return l.m.to.CommitOffset(ctx, shiftedGroup(group), l.to, shifted)
 }
 
 // noteOverruns records for which groups retention has removed unread copies.

@@ -109,7 +109,11 @@ func (m *Mirror) follow(ctx context.Context, old []broker) (failure error) {
 			}
 			return moved[key], nil
 		}
-		if err := m.carry(ctx, l, r, read, hasMoved); err != nil && failure == nil {
+		err := m.carry(ctx, l, r, read, hasMoved)
+		if err == nil {
+			err = l.noteShifted(ctx, r.group, m.carried[r])
+		}
+		if err != nil && failure == nil {
 			failure = fmt.Errorf("offset of consumer group %s: %w", r.group, err)
 		}
 	}

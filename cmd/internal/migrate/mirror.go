@@ -68,6 +68,8 @@ type Mirror struct {
 	finished          atomic.Bool                   // a look has found finishedGroup
 	stored            atomic.Pointer[storedOffsets] // as of the last look
 
+	hasWarnedOfOffsets atomic.Bool // that a new broker does not list
+
 	carried  map[reading]carried // owned by the goroutine of Run
 	ends     int64               // the sum of the old queues' ends at the last report; owned by the goroutine that reports
 	reported bool                // there was a last report; likewise
@@ -155,7 +157,7 @@ func (m *Mirror) look(ctx context.Context) (old, new []broker, p *plan, err erro
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	m.stored.Store(readStoredOffsets(ctx, m.to, new))
+	m.stored.Store(m.readStoredOffsets(ctx, new))
 	p = planFor(old, new, topics)
 	return old, new, p, p.checkPriorities(old)
 }

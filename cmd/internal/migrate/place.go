@@ -17,6 +17,7 @@ type place struct {
 	rewound    offset.Queue // an offset in the old queue: where the copy last started again, or none
 	copies     offset.Queue // an offset in the new queue: behind the last copy
 	floorAt    offset.Queue // an offset in the new queue: the copies of messages before floor lay before it
+	firstShift offset.Queue // the shift when the place was located
 
 	last, verified landmark     // the last message that was copied, and the one that verify compares
 	restarts       int          // how often the old queue is known to have issued offsets again
@@ -91,6 +92,7 @@ func (l *copier) locate(ctx context.Context, groups map[string]offset.Queue, not
 	end, err := l.m.to.MaxOffset(ctx, l.to)
 	if err != nil || !found || l.anew {
 		p.copies, p.floorAt = end, end
+		p.firstShift = p.shift()
 		return p, false, err
 	}
 
@@ -105,7 +107,7 @@ func (l *copier) locate(ctx context.Context, groups map[string]offset.Queue, not
 	if err := l.findFloor(ctx, &p); err != nil {
 		return p, true, err
 	}
-	p.verified = p.last
+	p.firstShift, p.verified = p.shift(), p.last
 	if hasRestarted, err := l.verify(ctx, &p); err != nil || hasRestarted {
 		return p, true, err
 	}

@@ -17,16 +17,16 @@ type reset struct {
 // changes nothing.
 func (l *copier) findReset(ctx context.Context, p place, group string, at, read offset.Queue) (reset, error) {
 	read = max(read, p.first)
-	oldest, err := l.m.to.MinOffset(ctx, l.to)
-	if err != nil {
-		return reset{}, err
-	}
 	// Compaction has removed only copies that have a newer value, behind which they must not be put again.
 	if read < p.floor && !l.isCompacted() {
-		if l.hasConsumedExpired(p, group, read, oldest) {
+		if l.hasConsumedExpired(p, group, read) {
 			return reset{to: at, copyAgain: none}, nil
 		}
 		return reset{to: at, copyAgain: read}, nil
+	}
+	oldest, err := l.m.to.MinOffset(ctx, l.to)
+	if err != nil {
+		return reset{}, err
 	}
 
 	to := at

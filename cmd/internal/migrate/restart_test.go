@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/raftmq/raftmq/client"
+	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/test/harness"
 )
 
@@ -107,6 +108,14 @@ func TestATopicThatIsCreatedAgainIsCopiedWithAWarning(t *testing.T) {
 
 func TestExpiredCopies(t *testing.T) {
 	allOld, allNew := startTwo(t)
+	readAmongDirectMessages := func(count int) func(old, new *cluster, topic string) {
+		return func(old, new *cluster, topic string) {
+			new.send(topic, slices.Repeat([]string{"direct"}, count)...)
+			old.send(topic, "5")
+			once(old.t, old.Client, new.Client, topic)
+			new.reads("a", topic, offset.Queue(4+count))
+		}
+	}
 	tests := map[string]struct {
 		before, after func(old, new *cluster, topic string) // the copies expire between these
 		want          []string
@@ -115,12 +124,21 @@ func TestExpiredCopies(t *testing.T) {
 			before: func(_, new *cluster, topic string) { new.reads("a", topic, 3) },
 		},
 		"consumed-among-direct-messages": {
-			before: func(old, new *cluster, topic string) {
-				new.send(topic, "direct")
-				old.send(topic, "5")
-				once(old.t, old.Client, new.Client, topic)
-				new.reads("a", topic, 5)
-			},
+			before: readAmongDirectMessages(1),
+		},
+		"reset-by-less-than-the-direct-messages": {
+			before: readAmongDirectMessages(3),
+			after:  func(old, _ *cluster, topic string) { old.reads("a", topic, 0) },
+			want:   []string{"1", "2", "3", "4", "5"},
+		},
+		"reset-by-as-much-as-the-direct-messages": {
+			before: readAmongDirectMessages(1),
+			after:  func(old, _ *cluster, topic string) { old.reads("a", topic, 0) },
+			want:   []string{"1", "2", "3", "4", "5"},
+		},
+		"expired-in-both-clusters": {
+			before: readAmongDirectMessages(3),
+			after:  func(old, _ *cluster, topic string) { old.run("topic trim " + topic + " --to 3 --yes") },
 		},
 		"unread": {want: []string{"2", "3", "4"}},
 		"partly-read": {
