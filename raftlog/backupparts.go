@@ -73,26 +73,11 @@ func (n *Node) CopyLog(w io.Writer, first, last offset.Index, bytesMax int64) (c
 	if _, err := w.Write(header); err != nil {
 		return 0, 0, err
 	}
-	records := &countingWriter{Writer: w}
-	for copied = first; ; copied++ {
-		if err := n.store.log.Copy(records, copied, copied); err != nil {
-			return 0, 0, err
-		}
-		if copied >= last || records.bytes >= bytesMax {
-			return copied, start + offset.Physical(records.bytes), nil
-		}
+	copied, bytes, err := n.store.log.CopyUpTo(w, first, max(first, last), bytesMax)
+	if err != nil {
+		return 0, 0, err
 	}
-}
-
-type countingWriter struct {
-	io.Writer
-	bytes int64
-}
-
-func (c *countingWriter) Write(b []byte) (int, error) {
-	n, err := c.Writer.Write(b)
-	c.bytes += int64(n)
-	return n, err
+	return copied, start + offset.Physical(bytes), nil
 }
 
 // Restorer does what [BackupReader.Restore] does, from the copies that [Node.CopySnapshot] and [Node.CopyLog] have

@@ -31,7 +31,7 @@ func willNeed(fd int, off, size int64) {
 func dontNeed(fd int, off, size int64) { _ = unix.Fadvise(fd, off, size, unix.FADV_DONTNEED) } // it is only advice
 
 // uncached returns the runs of pages in a range that the page cache lacks. If the system cannot tell, it returns none.
-func uncached(fd int, off, size int64) []span {
+func uncached(fd int, off, size int64) []Span {
 	page := int64(os.Getpagesize())
 	first, end := off/page, (off+size+page-1)/page
 	runs, err := appendUncached(nil, fd, first, end-first)
@@ -42,13 +42,13 @@ func uncached(fd int, off, size int64) []span {
 	// Linux before 6.5 cannot count pages, so the two ends stand for all of the range.
 	var probe [1]byte
 	if readCached(fd, probe[:], off) == ErrNotCached || readCached(fd, probe[:], off+size-1) == ErrNotCached {
-		return []span{{first * page, (end - first) * page}}
+		return []Span{{first * page, (end - first) * page}}
 	}
 	return nil
 }
 
 // appendUncached is uncached for count pages from first on. It halves a range that is partly cached.
-func appendUncached(runs []span, fd int, first, count int64) (_ []span, err error) {
+func appendUncached(runs []Span, fd int, first, count int64) (_ []Span, err error) {
 	page := int64(os.Getpagesize())
 	var stat unix.Cachestat_t
 	if err := unix.Cachestat(uint(fd), &unix.CachestatRange{Off: uint64(first * page), Len: uint64(count * page)}, &stat, 0); err != nil {
@@ -58,7 +58,7 @@ func appendUncached(runs []span, fd int, first, count int64) (_ []span, err erro
 	case int64(stat.Cache) >= count:
 		return runs, nil
 	case stat.Cache == 0:
-		return appendSpan(runs, span{first * page, count * page}), nil
+		return appendSpan(runs, Span{first * page, count * page}), nil
 	}
 	if runs, err = appendUncached(runs, fd, first, count/2); err != nil {
 		return nil, err

@@ -25,7 +25,7 @@ func TestReadOnceLeavesThePageCacheAsItWas(t *testing.T) {
 	before, _ := appendUncached(nil, fd, 0, size/page)
 	dontNeed(fd, 0, size)
 	after, _ := appendUncached(nil, fd, 0, size/page)
-	if len(before) > 0 || !slices.Equal(after, []span{{0, size}}) {
+	if len(before) > 0 || !slices.Equal(after, []Span{{0, size}}) {
 		t.Skip("this file system does not drop pages, or does not tell")
 	}
 
@@ -42,7 +42,7 @@ func TestReadOnceLeavesThePageCacheAsItWas(t *testing.T) {
 	if n, err := file.ReadOnce(b, 7); err != nil || !bytes.Equal(b[:n], content[7:][:len(b)]) {
 		t.Fatalf("read %d bytes, %v", n, err)
 	}
-	if got, want := uncached(fd, 0, size), []span{{0, 10 * page}, {12 * page, size - 12*page}}; !slices.Equal(got, want) {
+	if got, want := uncached(fd, 0, size), []Span{{0, 10 * page}, {12 * page, size - 12*page}}; !slices.Equal(got, want) {
 		t.Errorf("the cache lacks %v, want %v", got, want)
 	}
 }

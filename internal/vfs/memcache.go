@@ -56,10 +56,10 @@ func (m *Mem) CacheStats() CacheStats {
 func (m *Mem) Disk(string) *diskshare.Disk { return &m.disk }
 
 // uncachedLocked returns the runs of pages in s that the cache lacks. c.mu is held.
-func (c *memCache) uncachedLocked(file *node, s span) (runs []span) {
-	for at := s.off - s.off%pageSize; at < s.off+s.size; at += pageSize {
+func (c *memCache) uncachedLocked(file *node, s Span) (runs []Span) {
+	for at := s.Offset - s.Offset%pageSize; at < s.Offset+s.Size; at += pageSize {
 		if !c.pages[cachedPage{file, at / pageSize}] {
-			runs = appendSpan(runs, span{at, pageSize})
+			runs = appendSpan(runs, Span{at, pageSize})
 		}
 	}
 	return runs
@@ -67,7 +67,7 @@ func (c *memCache) uncachedLocked(file *node, s span) (runs []span) {
 
 // load reads the pages of s that the cache lacks from the disk, and adds them to it if keep is set. It returns how long
 // that takes.
-func (c *memCache) load(file *node, s span, keep bool) (took time.Duration) {
+func (c *memCache) load(file *node, s Span, keep bool) (took time.Duration) {
 	if !c.enabled.Load() {
 		return 0
 	}
@@ -76,19 +76,33 @@ func (c *memCache) load(file *node, s span, keep bool) (took time.Duration) {
 	for _, run := range c.uncachedLocked(file, s) {
 		took = time.Duration(c.latency.Load())
 		c.stats.Requests++
-		c.stats.Read += run.size
-		for at := run.off; keep && at < run.off+run.size; at += pageSize {
+		c.stats.Read += run.Size
+		for at := run.Offset; keep && at < run.Offset+run.Size; at += pageSize {
 			c.pages[cachedPage{file, at / pageSize}] = true
 		}
 	}
 	return took
 }
 
-func (h *memHandle) IsCached(off, size int64) bool {
+func (h *memHandle) IsCached(off, size int64) bool { return len(h.Uncached(off, size)) == 0 }
+
+func (h *memHandle) Uncached(off, size int64) []Span {
+	c := &h.mem.cache
+	if !c.enabled.Load() {
+		return nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.uncachedLocked(h.node, Span{off, size})
+}
+
+func (h *memHandle) Evict(off, size int64) {
 	c := &h.mem.cache
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return !c.enabled.Load() || len(c.uncachedLocked(h.node, span{off, size})) == 0
+	for number := (off + pageSize - 1) / pageSize; number < (off+size)/pageSize; number++ {
+		delete(c.pages, cachedPage{h.node, number})
+	}
 }
 
 func (h *memHandle) ReadCached(b []byte, off int64) error {
@@ -107,6 +121,6 @@ func (h *memHandle) ReadCached(b []byte, off int64) error {
 	return ErrNotCached
 }
 
-func (h *memHandle) Prefetch(off, size int64) { h.mem.cache.load(h.node, span{off, size}, true) }
+func (h *memHandle) Prefetch(off, size int64) { h.mem.cache.load(h.node, Span{off, size}, true) }
 
 func (h *memHandle) ReadOnce(b []byte, off int64) (int, error) { return h.read(b, off, false) }

@@ -27,7 +27,7 @@ func (h *memHandle) read(b []byte, off int64, keep bool) (int, error) {
 	if off < 0 {
 		return 0, h.wrap(op, fs.ErrInvalid)
 	}
-	time.Sleep(h.mem.cache.load(h.node, span{off, int64(len(b))}, keep))
+	time.Sleep(h.mem.cache.load(h.node, Span{off, int64(len(b))}, keep))
 	h.mem.mu.RLock()
 	n := h.node.readAt(b, off)
 	h.mem.mu.RUnlock()

@@ -19,7 +19,7 @@ func syncAll(int) error { return errors.ErrUnsupported }
 
 func readCached(int, []byte, int64) error { return errors.ErrUnsupported }
 
-func uncached(int, int64, int64) []span { return nil }
+func uncached(int, int64, int64) []Span { return nil }
 
 func seekData(int, int64) (at int64, none bool, err error) { return 0, false, errors.ErrUnsupported }
 

@@ -20,6 +20,10 @@ type File interface {
 	ReadCached(b []byte, off int64) error
 	// IsCached reports whether the page cache has all of a range. It is true where the system cannot tell.
 	IsCached(off, size int64) bool
+	// Uncached returns the runs of pages in a range that the page cache lacks, or none where the system cannot tell.
+	Uncached(off, size int64) []Span
+	// Evict advises the page cache to drop the whole pages of a range.
+	Evict(off, size int64)
 	// Prefetch asks the disk for what the page cache lacks of a range, and does not wait for it.
 	Prefetch(off, size int64)
 	// ReadOnce is ReadAt for bytes that are not needed again. On Linux it leaves the page cache as it found it.

@@ -4,23 +4,39 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"math"
 
 	"github.com/raftmq/raftmq/internal/offset"
 )
 
 // Copy writes the records from first to last, both inclusive, as they lie in the log, without what the files have
 // around them. Every byte is verified before it is written. ErrNotFound: retention or a reset has taken a record away.
+// It leaves the page cache as it found it.
 func (l *Log) Copy(w io.Writer, first, last offset.Index) error {
-	for i := first; i <= last; i++ {
-		b, err := retry(l, func() (found, error) { return l.findIndex(i) }, l.readRecord)
+	_, _, err := l.CopyUpTo(w, first, last, math.MaxInt64)
+	return err
+}
+
+// CopyUpTo is Copy, but stops after the record with which it has written bytesMax. It returns the index of the last
+// record that it has written, and their size.
+func (l *Log) CopyUpTo(w io.Writer, first, last offset.Index, bytesMax int64) (copied offset.Index, bytes int64, err error) {
+	var behind trail
+	defer behind.end(l)
+	read := func(f found) ([]byte, error) {
+		behind.enter(l, f)
+		return l.readRecord(f)
+	}
+	for copied = first - 1; copied < last && (bytes == 0 || bytes < bytesMax); copied++ {
+		b, err := retry(l, func() (found, error) { return l.findIndex(copied + 1) }, read)
 		if err != nil {
-			return fmt.Errorf("entry %d: %w", i, err)
+			return copied, bytes, fmt.Errorf("entry %d: %w", copied+1, err)
 		}
 		if _, err := w.Write(b); err != nil {
-			return err
+			return copied, bytes, err
 		}
+		bytes += int64(len(b))
 	}
-	return nil
+	return copied, bytes, nil
 }
 
 // readRecord reads and verifies a whole record, and returns its bytes.

@@ -1,6 +1,7 @@
 package commitlog
 
 import (
+	"io"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -104,4 +105,48 @@ func TestAMissMakesTheOlderLogColdForAWhile(t *testing.T) {
 			t.Error("the log stays cold")
 		}
 	})
+}
+
+func TestOneTimeReadsEvictWhatTheyHaveBroughtIn(t *testing.T) {
+	m := vfs.NewMem()
+	o := small(m)
+	o.SegmentBytes, o.TailCacheBytes = 10<<20, 1
+	l := mustOpen(t, o)
+	for i := range 250 {
+		must(t, l.Append(entriesFrom(offset.Index(i+1), 1, 100_000)))
+	}
+	catchUp := func(from offset.Index) offset.Index {
+		run, err := l.Entries(from, l.LastIndex(), 1<<20)
+		must(t, err)
+		return from + offset.Index(len(run))
+	}
+	const wholeLog = 26 << 20
+	tests := map[string]struct {
+		read    func()
+		leftMax int64
+	}{
+		"a backup": {read: func() { must(t, l.Copy(io.Discard, l.FirstIndex(), l.LastIndex())) }},
+		"a rebuild": {leftMax: trailStep + 1<<20, read: func() {
+			for next := l.FirstIndex(); next <= l.LastIndex(); {
+				next = catchUp(next)
+			}
+		}},
+		"two rebuilds read the disk once": {leftMax: wholeLog, read: func() {
+			first, second := catchUp(catchUp(l.FirstIndex())), l.FirstIndex()
+			for first <= l.LastIndex() {
+				first, second = catchUp(first), catchUp(second)
+			}
+		}},
+	}
+	for name, test := range tests {
+		m.DropCache()
+		wanted := []Extent{{100_000, 50_000}, {15 << 20, 300_000}}
+		l.Prefetch(wanted)
+		before := m.CacheStats()
+		test.read()
+		after := m.CacheStats()
+		if after.Cached > before.Cached+test.leftMax || after.Read > wholeLog*3/2 || !l.isCached(wanted[0]) || !l.isCached(wanted[1]) {
+			t.Errorf("%s: the disk had done %+v before, and %+v after", name, before, after)
+		}
+	}
 }

@@ -70,6 +70,10 @@ type Log struct {
 	streams   streams
 	cold      coldPart
 	disk      *diskshare.Disk
+	catchUp   struct {
+		sync.Mutex
+		trail // of Entries
+	}
 
 	spare       atomic.Pointer[spare] // ready for the next roll, or nil; whoever swaps it out owns it
 	spareNumber atomic.Int64

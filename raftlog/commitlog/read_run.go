@@ -4,7 +4,8 @@ import "github.com/raftmq/raftmq/internal/offset"
 
 // Entries returns consecutive entries from first on, with at most one read of the disk. They end with last, with the
 // record that reaches bytesMax, with their segment, or before a damaged record, but there is at least one. Data and
-// errors are as with Entry.
+// errors are as with Entry. It is for a member that catches up, so a series of calls leaves the page cache as it found
+// it, apart from the last few MiB.
 func (l *Log) Entries(first, last offset.Index, bytesMax int64) ([]Entry, error) {
 	if e, ok := l.cachedEntry(first); ok {
 		return []Entry{e}, nil
@@ -34,6 +35,10 @@ func (l *Log) findRun(first, last offset.Index, bytesMax int64) (run found, size
 
 // readRun reads and verifies the records of a run. Only damage to the first of them is an error.
 func (l *Log) readRun(run found, sizes []int64) ([]Entry, error) {
+	l.catchUp.Lock()
+	l.catchUp.enter(l, run)
+	l.catchUp.Unlock()
+
 	record := run
 	b, err := l.read(run, run.size)
 	if err != nil { // the unreadable part may lie behind the first record
