@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raftmq/raftmq/broker/state/light"
 	"github.com/raftmq/raftmq/consumequeue"
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/raftlog/commitlog"
@@ -70,6 +71,17 @@ func (s *State) IsCold(k consumequeue.Key, at offset.Queue, hotBytes int64) bool
 		return false
 	}
 	return int64(s.LogEnd()-units[0].Position) > hotBytes || s.host.Log().IsCold(units[0].Position)
+}
+
+// IsLightCold is IsCold for the first message of a light queue at or after an offset.
+func (s *State) IsLightCold(name string, from offset.Queue, hotBytes int64) bool {
+	var buffer [1]light.Reference
+	references, q := s.Light().References(buffer[:0], name, from, 1)
+	if len(references) == 0 {
+		return false
+	}
+	k := consumequeue.Key{Topic: q.Parent, Queue: references[0].Queue}
+	return s.IsCold(k, references[0].Ordinal+s.Origin(k), hotBytes)
 }
 
 var unitBuffers = sync.Pool{New: func() any { return new([1]consumequeue.Unit) }}

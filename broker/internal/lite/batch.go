@@ -29,7 +29,8 @@ type batch struct {
 	parts        []part
 	count, bytes int
 	fence        int64
-	awaited      int // the size of a message that there was no memory to read
+	awaited      int  // the size of a message that there was no memory to read
+	isCold       bool // one of its messages was likely to come from the disk
 }
 
 // part is what a batch takes from one lite topic. It may have no messages, and only pass over some that retention has
@@ -109,6 +110,9 @@ func (b *batch) read(name string, expired []light.Lease, count, bytesMax int) {
 	reserving.Reserve = p.rpc.ReserveReply
 	take, found, err := b.State.NonBlocking().PlanLightPop(reserving)
 	b.awaited = max(b.awaited, found.Awaited)
+	if len(found.Messages) > 0 && !b.isCold {
+		b.isCold = b.State.IsLightCold(pop.Queue, found.Messages[0].Offset, b.Settings.HotBytes())
+	}
 	switch {
 	case !take.IsEmpty() && found.Queue.Parent == p.binding.parent.ID:
 		one := part{liteTopic: name, take: take, messages: found.Messages}

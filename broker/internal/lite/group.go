@@ -4,6 +4,7 @@ import (
 	"hash/fnv"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftmq/raftmq/broker/internal/rpc"
@@ -46,6 +47,7 @@ type session struct {
 	polls                  map[uint64]*poll // the latest of each attempt
 	lost                   fifo[string]     // the lite topics that were taken from the client, until it has been told
 	lastPoll, lastDelivery time.Time
+	lags                   atomic.Bool // its last pop has got a message that was likely to come from the disk
 }
 
 // holder counts what a client holds. A lease names its client only by a hash, so that a new leader can count too.

@@ -72,10 +72,16 @@ func (h *handler) admit(p *poll) error {
 		return err
 	}
 	serveNow, err := p.enter(ix)
-	if serveNow {
+	if serveNow && !h.serveBacklog(p) {
 		h.serve(p)
 	}
 	return err
+}
+
+// serveBacklog passes p to the workers for backlogs if its client's last pop has got old messages, and reports whether
+// it did. Which lite topics a pop reads is decided only when it is served.
+func (h *handler) serveBacklog(p *poll) bool {
+	return !p.notify && p.session.lags.Load() && h.Workers.SubmitBacklog(p.rpc, func() { h.resume(p) })
 }
 
 // validate checks what may change while a poll waits, and sets p.binding.
@@ -130,6 +136,7 @@ func (h *handler) serve(p *poll) {
 	b := &batch{Deps: h.Deps, poll: p, bytesMax: grant.Bytes(lease.ResponseBytesMax)}
 	b.collect(grant)
 	grant.Settle(b.count, b.bytes)
+	p.session.lags.Store(b.isCold)
 	switch {
 	case len(b.parts) > 0:
 		b.propose()

@@ -516,14 +516,18 @@ func (p *puller) suggest(q *pull, res *pullResult) int64 {
 // passToWorker has a worker serve a pull that may wait for the disk, so that it does not hold up the connection. It
 // reports whether it did.
 func (p *puller) passToWorker(r *rpc.Request, q *pull) bool {
-	if q.light != nil { // its messages lie anywhere in the log
-		return q.hasFrom(p.State, q.from) && p.workers.Submit(r, func() { p.first(r, q) })
+	if p.cold(q) {
+		return p.workers.SubmitBacklog(r, func() { p.first(r, q) })
 	}
-	return p.cold(q) && p.workers.SubmitBacklog(r, func() { p.first(r, q) })
+	// The messages of a light queue lie anywhere in the log.
+	return q.light != nil && q.hasFrom(p.State, q.from) && p.workers.Submit(r, func() { p.first(r, q) })
 }
 
-// cold reports whether a pull from a queue of a topic is likely to read from the disk.
+// cold reports whether a pull is likely to read from the disk.
 func (p *puller) cold(q *pull) bool {
+	if q.light != nil {
+		return p.State.IsLightCold(q.lightName, q.from, p.settings.HotBytes())
+	}
 	if hasCopies := q.topic.Compacted() || p.State.Carried().InUse(); hasCopies && q.from < p.State.DenseFrom(q.key) { // they lie anywhere in the log
 		return true
 	}
