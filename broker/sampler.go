@@ -242,6 +242,8 @@ type Usage struct {
 	DiskReserve int64           `json:"disk_reserve_bytes"` // sends are refused when less is free
 	// DiskSetAside is what sends must leave free besides the reserve, so that old log can be removed.
 	DiskSetAside int64 `json:"disk_set_aside_bytes,omitempty"`
+	// RefusedSends counts the send requests that this member has answered with an error.
+	RefusedSends int64 `json:"refused_sends,omitempty"`
 
 	Outlook   DiskOutlook `json:"disk_outlook,omitzero"` // zero if unknown
 	LogHolder LogHolder   `json:"log_holder,omitzero"`
@@ -271,6 +273,7 @@ func (s *Sampler) Usage() (u Usage, ok bool) {
 		LogBytes:     int64(raft.NextPosition - raft.FirstPosition),
 		DiskReserve:  m.options.Raft.ReserveBytes,
 		DiskSetAside: m.node.SetAsideBytes(),
+		RefusedSends: m.metrics.RefusedSends.Load(),
 	}
 	u.MessagesIn, u.MessagesOut = m.metrics.Totals()
 	m.metrics.EachSendBucket(func(seconds float64, count int64) {

@@ -8,11 +8,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
+	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/metric"
 	"github.com/raftmq/raftmq/internal/vfs"
 	"github.com/raftmq/raftmq/internal/wait"
 	"github.com/raftmq/raftmq/raftlog"
+	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // latencyBuckets range from 100 µs to 13 s, and fsyncBuckets from 50 µs to 3.3 s.
@@ -24,6 +26,7 @@ var (
 // Metrics counts what requests do. Its methods may be called from any goroutine.
 type Metrics struct {
 	Duplicates                               atomic.Int64 // idempotent sends that were not stored again
+	RefusedSends                             atomic.Int64 // send requests of this member's clients that got an error
 	puts, putBytes, gets, getBytes, Released Meter        // Released counts the delayed messages that were released to their topics
 	found, misses                            Meter        // pulls with and without messages
 	PutLatency, pullLatency, applyLatency    prometheus.Histogram
@@ -71,6 +74,17 @@ func (m *Metrics) RecordSend(to *Counter, messages, bytes int, took time.Duratio
 	m.putBytes.Add(int64(bytes))
 	m.PutLatency.Observe(took.Seconds())
 	m.sendLatency.add(took)
+}
+
+// RecordResponse counts the response to a client's request.
+func (m *Metrics) RecordResponse(e rpc.Exchange, took time.Duration) {
+	m.RocketMQ.RecordResponse(e, took)
+	switch e.Request {
+	case protocol.CodeSendMessage, protocol.CodeSendMessageV2, protocol.CodeSendBatchMessage:
+		if e.Response != protocol.Success {
+			m.RefusedSends.Add(1)
+		}
+	}
 }
 
 // RecordEmptyPull counts a pull that returned no message.

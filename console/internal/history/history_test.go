@@ -205,7 +205,7 @@ func TestNodes(t *testing.T) {
 	f := newFixture()
 	started, members := f.now, []string{"n0", "n1"}
 	usage := func(fast, slow, free int64) broker.Usage {
-		return broker.Usage{Started: started, MessagesIn: fast + slow, DiskTotal: 100, DiskFree: free,
+		return broker.Usage{Started: started, MessagesIn: fast + slow, RefusedSends: fast/10 + slow/20, DiskTotal: 100, DiskFree: free,
 			SendLatency: []broker.LatencyBucket{{Seconds: 0.002, Count: fast}, {Seconds: 0.004, Count: fast + slow}}}
 	}
 	step := func(all map[string]broker.Usage) {
@@ -222,6 +222,8 @@ func TestNodes(t *testing.T) {
 	expect(t, "p99", tail(total, "send_p99", 4), "[NaN 1.98 3.98 NaN]")
 	expect(t, "the fullest disk", tail(total, "disk_used", 4), "[80 80 30 80]")
 	expect(t, "sends of n0", tail(n0, "in", 4), "[NaN 20 NaN NaN]")
+	expect(t, "refused sends", tail(total, "refused", 4), "[NaN 2 1 NaN]")
+	expect(t, "refused sends of n0", tail(n0, "refused", 4), "[NaN 2 NaN NaN]")
 	free, _ := f.DiskFree("n0", 3*Interval, f.now)
 	expect(t, "free", free, "[20 NaN 20]")
 

@@ -27,7 +27,7 @@ func (r *Recorder) Nodes() map[string]broker.Usage { return r.nodes.Load().usage
 func (r *Recorder) RecordNodes(now time.Time, usage map[string]broker.Usage, members []string) {
 	rows := map[key]row{}
 	var sends []broker.LatencyBucket // the sends of all nodes since their previous reports
-	fullest := unknownRow
+	fullest, allExtra := unknownRow, unknownRow
 	for node, u := range usage {
 		storage := row{unknown, unknown, float32(u.LogBytes), float32(u.Connections)}
 		if u.DiskTotal > 0 {
@@ -37,24 +37,26 @@ func (r *Recorder) RecordNodes(now time.Time, usage map[string]broker.Usage, mem
 			}
 		}
 
-		requests := unknownRow
+		requests, extra := unknownRow, unknownRow
 		if before := r.reports[node]; before.continuedBy(&u, now) {
 			since, seconds := combine(u.SendLatency, before.SendLatency, -1), float32(now.Sub(before.at).Seconds())
 			requests = row{float32(u.MessagesIn-before.MessagesIn) / seconds, float32(u.MessagesOut-before.MessagesOut) / seconds,
 				quantile(since, 0.5), quantile(since, 0.99)}
 			sends = combine(since, sends, 1)
+			extra[columnRefused] = float32(u.RefusedSends-before.RefusedSends) / seconds
+			allExtra[columnRefused] = addKnown(allExtra[columnRefused], extra[columnRefused])
 		}
 
-		outlook := unknownRow
 		if u.Outlook != (broker.DiskOutlook{}) {
-			outlook[columnDiskHeld] = float32(u.Outlook.Held)
+			extra[columnDiskHeld] = float32(u.Outlook.Held)
 		}
-		rows[key{kindOutlook, node}] = outlook
+		rows[key{kindExtra, node}] = extra
 		r.reports[node] = nodeReport{now, u}
 		rows[key{kindStorage, node}], rows[key{kindRequests, node}] = storage, requests
 	}
 
 	rows[key{kind: kindStorage}] = fullest
+	rows[key{kind: kindExtra}] = allExtra
 	rows[key{kind: kindRequests}] = row{unknown, unknown, quantile(sends, 0.5), quantile(sends, 0.99)}
 
 	isMember := func(node string) bool { return slices.Contains(members, node) }
@@ -66,7 +68,7 @@ func (r *Recorder) RecordNodes(now time.Time, usage map[string]broker.Usage, mem
 	for _, node := range members {
 		if _, answered := usage[node]; !answered { // an explicit gap, which its next report does not fill
 			rows[key{kindStorage, node}], rows[key{kindRequests, node}] = unknownRow, unknownRow
-			rows[key{kindOutlook, node}] = unknownRow
+			rows[key{kindExtra, node}] = unknownRow
 		}
 	}
 
@@ -74,12 +76,20 @@ func (r *Recorder) RecordNodes(now time.Time, usage map[string]broker.Usage, mem
 	r.nodes.Store(&nodeSnapshot{usage, rows})
 }
 
-// columnDiskHeld is the only column of kindOutlook.
-const columnDiskHeld = 0
+// The columns of kindExtra.
+const columnDiskHeld, columnRefused = 0, 1
+
+// addKnown adds v to a sum, which is unknown before its first value.
+func addKnown(sum, v float32) float32 {
+	if isUnknown(sum) {
+		return v
+	}
+	return sum + v
+}
 
 // DiskHeld is DiskFree for broker.DiskOutlook.Held.
 func (r *Recorder) DiskHeld(node string, window time.Duration, now time.Time) (held []float64, step time.Duration) {
-	points, step := r.window(key{kindOutlook, node}, window, now)
+	points, step := r.window(key{kindExtra, node}, window, now)
 	for _, p := range points {
 		held = append(held, float64(p[columnDiskHeld]))
 	}

@@ -110,7 +110,7 @@ type Chart struct {
 
 // Total returns the chart of the broker group.
 func (r *Recorder) Total(of Range, now time.Time) *Chart {
-	c := r.chart(of, now, key{kind: kindStorage}, key{kind: kindRequests}, key{kind: kindTotal}) // the rates of the last key replace those of the nodes
+	c := r.chart(of, now, key{kind: kindStorage}, key{kind: kindExtra}, key{kind: kindRequests}, key{kind: kindTotal}) // the rates of the last key replace those of the nodes
 	delete(c.Values, "connections")
 	delete(c.Latest, "connections")
 	return c
@@ -118,7 +118,7 @@ func (r *Recorder) Total(of Range, now time.Time) *Chart {
 
 // Node returns the chart of one member.
 func (r *Recorder) Node(name string, of Range, now time.Time) *Chart {
-	return r.chart(of, now, key{kindStorage, name}, key{kindRequests, name})
+	return r.chart(of, now, key{kindStorage, name}, key{kindExtra, name}, key{kindRequests, name})
 }
 
 // Topic returns the chart of a topic.
@@ -141,11 +141,14 @@ func (r *Recorder) chart(of Range, now time.Time, keys ...key) *Chart {
 	for _, k := range keys {
 		points, tracked := r.store.read(k, of, end)
 		latest, sampled := snapshot.row(k)
-		if k.kind == kindRequests || k.kind == kindStorage {
+		if k.kind == kindRequests || k.kind == kindStorage || k.kind == kindExtra {
 			latest, sampled = r.nodes.Load().rows[k]
 		}
 		c.Untracked = k.isLimited() && !tracked && !latest.isIdle() && !isUnknown(latest[columnIn])
 		for i, col := range columns[k.kind] {
+			if col.name == "" {
+				continue
+			}
 			values := make([]float32, len(points))
 			for n := range points {
 				values[n] = points[n][i]

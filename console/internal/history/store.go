@@ -62,12 +62,12 @@ const (
 	kindConsumer
 	kindRequests // the requests of a node, or of all nodes for the name ""
 	kindStorage  // the storage of a node, or of the fullest one for the name ""
-	kindOutlook  // the outlook of a node; it is in no chart
+	kindExtra    // further values of a node, or of all nodes for the name ""
 	kindCount
 )
 
 // column is one value of a row. A point that covers several samples has their maximum if peak is set, and otherwise
-// their mean.
+// their mean. A column without a name is in no chart.
 type column struct {
 	name string
 	peak bool
@@ -81,7 +81,7 @@ var (
 		kindTotal: trafficColumns, kindTopic: trafficColumns, kindConsumer: trafficColumns,
 		kindRequests: {{"in", false}, {"out", false}, {"send_p50", false}, {"send_p99", true}},
 		kindStorage:  {{"disk_used", false}, {"disk_total", true}, {"log_bytes", false}, {"connections", true}},
-		kindOutlook:  {{"disk_held", false}},
+		kindExtra:    {columnRefused: {"refused", false}},
 	}
 )
 

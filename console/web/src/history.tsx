@@ -30,6 +30,7 @@ const charts = {
   lag: { title: "lagMessages", unit: "count", color: 2, series: { lag: "lag" } },
   lagTime: { title: "lagTime", unit: "seconds", color: 2, series: { lag_seconds: "oldestUnconsumed" } },
   latency: { title: "sendLatency", unit: "micros", scale: 1000, series: { send_p50: "p50", send_p99: "p99" } },
+  refused: { title: "refusedSends", unit: "rate", color: 2, series: { refused: "refusedSends" } },
   disk: { title: "diskUsage", unit: "bytes", series: { disk_used: "diskUsed", log_bytes: "logSize" } },
   connections: { title: "connections", unit: "count", series: { connections: "connections" } },
 } satisfies Record<string, ChartSpec>;

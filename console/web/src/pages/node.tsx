@@ -38,7 +38,7 @@ export function NodePage(props: { name: string }) {
             <Tile label={t("connections")} value={f.number(members.reduce((sum, m) => sum + m.connections, 0))} />
             <DiskTile label={t("diskUsage")} used={(members[0].disk_total_bytes ?? 0) - (members[0].disk_free_bytes ?? 0)} total={members[0].disk_total_bytes} />
           </dl>
-          <HistoryCharts of={history} charts={["throughput", "latency", "disk", "connections"]} />
+          <HistoryCharts of={history} charts={["throughput", "refused", "latency", "disk", "connections"]} />
         </>
       )}
       {rows.length > 1 && nodes.value && <MemberTable rows={rows} nodes={nodes.value} />}

@@ -66,7 +66,7 @@ export function OverviewPage() {
           <DiskTile label={t("fullestDisk")} used={latest.disk_used} total={latest.disk_total} />
         </dl>
       )}
-      <HistoryCharts of={history} charts={["throughput", "lag", "latency"]} />
+      <HistoryCharts of={history} charts={["throughput", "refused", "lag", "latency"]} />
       <div class="columns">
         {nodes.value && (
           <Card title={t("nodes")} actions={<a href={link("nodes")}>{t("viewAll")}</a>}>

@@ -52,6 +52,7 @@ export const overview = {
   seriesOut: ["Out", "消费"],
   lagMessages: ["Lag in messages", "堆积消息数"],
   lagTime: ["Lag in time", "消费延迟"],
+  refusedSends: ["Refused sends", "被拒绝的发送"],
   sendLatency: ["Send latency", "发送延迟"],
   p50: ["p50", "P50"],
   p99: ["p99", "P99"],
