@@ -10,6 +10,7 @@ import (
 	"github.com/raftmq/raftmq/broker"
 	"github.com/raftmq/raftmq/console/internal/outbound"
 	"github.com/raftmq/raftmq/internal/health"
+	"github.com/raftmq/raftmq/internal/remedy"
 )
 
 // Verdict judges the nodes, which is enough for [health.Report.Unhealthy]. Health adds the warnings about consumer
@@ -153,7 +154,7 @@ func (c *Nodes) facts(group string) health.Group {
 		if m == c.Leader(group) {
 			g.Leader = &facts
 		}
-		g.AwaitsInit = g.AwaitsInit || strings.HasSuffix(m.Waiting, "run raftmq cluster init")
+		g.AwaitsInit = g.AwaitsInit || strings.HasSuffix(m.Waiting, remedy.Initialize)
 		g.Members, g.Expected = append(g.Members, facts), max(g.Expected, len(m.Peers))
 	}
 

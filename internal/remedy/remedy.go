@@ -1,5 +1,9 @@
 package remedy
 
+// Initialize ends the reason that a member gives while it waits for the cluster's first start. The health check knows
+// that state by these words, also in the answers of earlier releases.
+const Initialize = "run raftmq cluster init"
+
 // Lossy is a remedy that loses messages.
 type Lossy struct{ Step, Loss string }
 

@@ -36,7 +36,7 @@ func newClusterStatus(env command.Environment) *cobra.Command {
 
 The exit code is 0 if sends work and every member is replicating. It is 3 if a health finding is critical, or if
 a member is down, cut off from its leader, catching up or cannot be asked. Other warnings, such as a consumer
-group's backlog, do not affect it; raftmq doctor lists them.`,
+group's backlog, do not affect it. The first of them are printed above the table; raftmq doctor lists all.`,
 		Example: "  raftmq cluster status\n  raftmq cluster status -w --dir ./raftmq-dev\n  raftmq cluster status -c cluster.hcl -o json",
 		Args:    command.Usage(cobra.NoArgs),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return o.run(cmd) },
@@ -86,7 +86,11 @@ func (o *clusterStatusCommand) once(cmd *cobra.Command) error {
 		f.Awaited = nil
 	}
 	tables := func() {
-		fmt.Fprint(cmd.ErrOrStderr(), command.Headline(f))
+		headline := command.Headline(f)
+		if headline == "" {
+			headline = warningsNotice(cmd.Context(), f, o.admin.Group)
+		}
+		fmt.Fprint(cmd.ErrOrStderr(), headline)
 		command.Table(cmd.OutOrStdout(), statusTable(f), optionalColumns(f.Members)...)
 		printFloating(cmd.OutOrStdout(), f.Floating)
 	}

@@ -3,6 +3,8 @@ package founding
 import (
 	"errors"
 	"fmt"
+
+	"github.com/raftmq/raftmq/internal/remedy"
 )
 
 // facts decide whether a broker group is bootstrapped, once no node and no backup stands in the way.
@@ -96,7 +98,7 @@ func (v verdict) refusal(catalog, nameServer string) error {
 		return errors.New("the cluster requires a login, and an empty catalog group gets the users only from feature level 13 on; " +
 			"restore a backup, or upgrade all nodes and remove feature_level_max")
 	case newClusterForbidden:
-		return errors.New("no cluster was found, and bootstrap = false forbids a new one; for a first start, run raftmq cluster init")
+		return errors.New("no cluster was found, and bootstrap = false forbids a new one; for a first start, " + remedy.Initialize)
 	case emptyStartForbidden:
 		return errors.New("all members have lost their data; restore a backup, or set bootstrap = true and reload to start the broker group empty")
 	case awaitsCatalog:
