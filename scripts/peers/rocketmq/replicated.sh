@@ -9,7 +9,7 @@ flush=${3:-SYNC_FLUSH}
 port=$1 dir=$(realpath -m "$2") here=$(cd "$(dirname "$0")" && pwd)
 . "$here/java.sh"
 fetch
-rm -rf "$dir"/n[012] "$dir/namesrv"
+rm -rf "$dir"/n[012]/* "$dir/namesrv" # the directories may be mount points
 
 start_namesrv
 roles=(SYNC_MASTER SLAVE SLAVE)

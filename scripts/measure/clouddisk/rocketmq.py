@@ -1,0 +1,64 @@
+"""A replicated Apache RocketMQ, for the trials that its clients can run."""
+
+import ctypes
+import os
+import subprocess
+import time
+from pathlib import Path
+
+from cluster import NODES, Cluster
+from disks import run
+
+SCRIPT = Path(__file__).parents[2] / "peers/rocketmq/replicated.sh"
+SYS_PROCESS_MADVISE, MADV_PAGEOUT = 440, 21
+
+
+class RocketMQ(Cluster):
+    """A master and two slaves, each on the disk of one node. The program is only their client."""
+
+    first_leader = ("127.0.0.1", 9886)
+
+    def start(self, cgroups: dict[str, Path]) -> None:
+        (self.directory / "lib").symlink_to(self.options.rocketmq)
+        self.script = subprocess.Popen([SCRIPT, "9876", self.directory], env=os.environ | {"HEAP": "512m"})
+        deadline = time.time() + 90
+        while sum("boot success" in log.read_text() for log in self.directory.glob("n?/out")) < len(NODES):
+            if time.time() > deadline or self.script.poll() is not None:
+                raise RuntimeError("RocketMQ has not started")
+            time.sleep(0.5)
+        for node, cgroup in cgroups.items():
+            (cgroup / "cgroup.procs").write_text(str(self.broker(node)))
+
+        self.raftmq("topic", "create", "live")
+        while subprocess.run([self.program, "topic", "produce", "live", "-m", "first"], capture_output=True).returncode:
+            if time.time() > deadline:
+                raise RuntimeError("the slaves of RocketMQ have not connected")
+            time.sleep(0.5)
+        self.bench("produce -t warmup --rate 3000 --duration 8s --warmup 0s")  # for Java's compiler
+
+    def stop(self) -> None:
+        subprocess.run(["pkill", "-KILL", "-f", f"user.home={self.directory}/"])
+        self.script.wait()
+        self.pool.shutdown()
+
+    def broker(self, node: str) -> int:
+        """Returns the process id of a node's broker."""
+        return int(run("pgrep", "-f", f"user.home={self.directory / node} "))
+
+    def terms(self) -> int:
+        return 0  # its master is fixed
+
+    def drop_log(self) -> None:
+        for node in NODES:
+            page_out_log(self.broker(node))
+        super().drop_log()
+
+
+def page_out_log(pid: int) -> None:
+    """Unmaps the pages of a broker's log, which otherwise stay in the page cache."""
+    process = os.pidfd_open(pid)
+    for line in Path(f"/proc/{pid}/maps").read_text().splitlines():
+        if "/store/commitlog/" in line:
+            begin, end = (int(address, 16) for address in line.split()[0].split("-"))
+            ctypes.CDLL(None).syscall(SYS_PROCESS_MADVISE, process, (ctypes.c_size_t * 2)(begin, end - begin), 1, MADV_PAGEOUT, 0)
+    os.close(process)
