@@ -58,7 +58,7 @@ class Cluster:
         for node, cgroup in cgroups.items():
             self.raftmq("dev", "kill", node, "--dir", self.directory)
             run("sh", "-c", 'echo $$ >"$0" && exec "$@"', cgroup / "cgroup.procs", self.program, "dev", "start", node, "--dir", self.directory)
-            self.await_health(30)
+            self.repeat("cluster", "status", "-c", self.file)
         for number, node in enumerate(NODES):
             self.raftmq("raft", "transfer-leader", "-c", self.file, "--group", f"RaftNode0{number}", "--to", node)
         self.raftmq("topic", "create", "live")
@@ -67,11 +67,16 @@ class Cluster:
         self.raftmq("dev", "down", "--dir", self.directory)
         self.pool.shutdown()
 
-    def await_health(self, seconds: int) -> None:
+    def repeat(self, *arguments: object, seconds: int = 90) -> None:
+        """Runs a command of raftmq until it succeeds."""
         deadline = time.time() + seconds
-        while subprocess.run([self.program, "cluster", "status", "-c", self.file], capture_output=True).returncode:
-            if time.time() > deadline:
-                raise RuntimeError(f"the cluster is not healthy after {seconds} s")
+        while True:
+            try:
+                self.raftmq(*arguments)
+                return
+            except RuntimeError:
+                if time.time() > deadline:
+                    raise
             time.sleep(0.2)
 
     def terms(self) -> int:
@@ -224,7 +229,7 @@ class Cluster:
         def work(begin: float) -> Figures:
             sleep_until(begin)
             self.raftmq("dev", "start", NODES[-1], "--dir", self.directory)
-            self.await_health(300)
+            self.repeat("cluster", "status", "-c", self.file, seconds=300)
             return {"seconds": time.time() - begin}
 
         self.raftmq("dev", "kill", NODES[-1], "--dir", self.directory)

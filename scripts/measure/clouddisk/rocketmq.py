@@ -20,20 +20,11 @@ class RocketMQ(Cluster):
 
     def start(self, cgroups: dict[str, Path]) -> None:
         (self.directory / "lib").symlink_to(self.options.rocketmq)
-        self.script = subprocess.Popen([SCRIPT, "9876", self.directory], env=os.environ | {"HEAP": "512m"})
-        deadline = time.time() + 90
-        while sum("boot success" in log.read_text() for log in self.directory.glob("n?/out")) < len(NODES):
-            if time.time() > deadline or self.script.poll() is not None:
-                raise RuntimeError("RocketMQ has not started")
-            time.sleep(0.5)
+        self.script = subprocess.Popen([SCRIPT, "9876", self.directory], env=os.environ | {"HEAP": "512m"}, stderr=subprocess.DEVNULL)
+        self.repeat("topic", "create", "live")
+        self.repeat("topic", "produce", "live", "-m", "first")  # which needs a slave
         for node, cgroup in cgroups.items():
             (cgroup / "cgroup.procs").write_text(str(self.broker(node)))
-
-        self.raftmq("topic", "create", "live")
-        while subprocess.run([self.program, "topic", "produce", "live", "-m", "first"], capture_output=True).returncode:
-            if time.time() > deadline:
-                raise RuntimeError("the slaves of RocketMQ have not connected")
-            time.sleep(0.5)
         self.bench("produce -t warmup --rate 3000 --duration 8s --warmup 0s")  # for Java's compiler
 
     def stop(self) -> None:
