@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -41,6 +42,12 @@ func (e *RefusedError) Error() string { return e.Failure.Error }
 func IsDenied(err error) bool {
 	var refused *RefusedError
 	return errors.As(err, &refused) && refused.Status == http.StatusForbidden || outbound.IsHandshakeFailure(err)
+}
+
+// HasExpiredCertificate reports whether a request failed because the certificate of the port has expired.
+func HasExpiredCertificate(err error) bool {
+	invalid, ok := errors.AsType[x509.CertificateInvalidError](err)
+	return ok && invalid.Reason == x509.Expired && time.Now().After(invalid.Cert.NotAfter)
 }
 
 // lacksToken reports whether the port refused a request by its address, or without saying why in a form that programs can read.

@@ -77,7 +77,7 @@ func (c *Nodes) findings(own ...health.Finding) []health.Finding {
 		found = append(found, health.CheckCertificate(one.Role, one.Name, one.Expires, time.Now())...)
 	}
 	for _, denied := range c.Denied {
-		found = append(found, deniedFinding(denied.Address, denied.Err))
+		found = append(found, c.deniedFinding(denied.Address, denied.Err))
 	}
 	return append(found, c.otherSilentPorts(found)...)
 }
@@ -99,12 +99,27 @@ func (c *Nodes) otherSilentPorts(named []health.Finding) (found []health.Finding
 	return found
 }
 
-func deniedFinding(address string, err error) health.Finding {
+func (c *Nodes) deniedFinding(address string, err error) health.Finding {
 	f := health.AdminDenied.Find("address", address).Failing()
 	if outbound.IsHandshakeFailure(err) {
 		f.Detail = err.Error()
 	}
+	if HasExpiredCertificate(err) {
+		f = f.WithExpiredCertificate(c.nodeAt(address))
+	}
 	return f
+}
+
+// nodeAt returns the node that has an admin port, or the address if no member knows it.
+func (c *Nodes) nodeAt(admin string) string {
+	for _, group := range c.Raft {
+		for _, p := range group.Members {
+			if p.Admin == admin {
+				return p.Node
+			}
+		}
+	}
+	return admin
 }
 
 // hasLeaderWithoutAdminPort reports whether the followers of a broker group have a leader, and only that leader's admin

@@ -137,7 +137,7 @@ func (c *Nodes) unchecked(group, admin string, err error) []health.Finding {
 	node := c.Members[slices.IndexFunc(c.Members, func(m NodeMember) bool { return m.Group == group && m.Admin == admin })].Node
 	switch {
 	case IsDenied(err):
-		return []health.Finding{deniedFinding(admin, err)}
+		return []health.Finding{c.deniedFinding(admin, err)}
 	case hasStatus(err, http.StatusNotFound):
 		return []health.Finding{health.OlderRelease.Find("node", node, "group", group)}
 	case hasStatus(err, http.StatusServiceUnavailable):

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -21,8 +22,12 @@ type causeRule struct {
 	id              string
 	isShownBy       func(*Finding) bool
 	consequences    []*Rule // their findings follow from it if they are about one of its nodes, or else about none
+	isImplicit      bool    // no finding names it, so it is worth naming even for one
 	summary, action string
 }
+
+// RenewCertificate is what to do about a node's certificate that has expired.
+const RenewCertificate = "Issue a new one with raftmq config certificate, and overwrite its files. No restart is needed."
 
 // causeRules are tried in this order, and a finding has at most one cause.
 var causeRules = []causeRule{
@@ -30,6 +35,7 @@ var causeRules = []causeRule{
 		id:           "not_initialized",
 		isShownBy:    func(f *Finding) bool { return f.awaitsInit },
 		consequences: []*Rule{NoLeader, CatalogJoining, AddressUnheld},
+		isImplicit:   true,
 		summary:      "The cluster has not been initialized, so nothing can be sent.",
 		action:       "For its first start, run raftmq cluster init. If it has run before, start the nodes that have its data instead.",
 	},
@@ -40,6 +46,20 @@ var causeRules = []causeRule{
 		summary:      "{nodes} {are} down, so nothing can be sent to {group}.",
 		action: "Start {nodes}, or check the machines and the network. If they are gone for good, run " +
 			remedy.Recover.Step + "; " + remedy.Recover.Loss + ".",
+	},
+	{
+		id:           "certificate_expired",
+		isShownBy:    func(f *Finding) bool { return f.expiredAt != "" },
+		consequences: []*Rule{CredentialsDiffer, MemberCutOff, NotServing, CatalogBehind},
+		isImplicit:   true,
+		summary:      "The TLS certificate of {nodes} has expired, so new connections there fail.",
+		action:       RenewCertificate,
+	},
+	{
+		id:        "disks_full",
+		isShownBy: func(f *Finding) bool { return f.ID == DiskFull.ID },
+		summary:   "The disk space of {nodes} has run out, so sends to {group} are refused there. Consumers can still read.",
+		action:    DiskFull.Action,
 	},
 	{
 		id:           "secrets_differ",
@@ -63,18 +83,21 @@ func causesOf(findings []Finding) (causes []Cause) {
 		var nodes, groups []string
 		for i := range findings {
 			if f := &findings[i]; !isExplained[i] && rule.isShownBy(f) {
-				nodes, groups = append(nodes, f.Params["node"]), append(groups, f.groups()...)
+				nodes, groups = append(nodes, cmp.Or(f.expiredAt, f.Params["node"])), append(groups, f.groups()...)
 			}
+		}
+		if len(nodes) == 0 {
+			continue
 		}
 		nodes, groups = distinct(nodes), distinct(groups)
 
 		var explains []int
 		for i := range findings {
-			if f := &findings[i]; len(groups) > 0 && !isExplained[i] && (rule.isShownBy(f) || rule.leadsTo(f, nodes, groups)) {
+			if f := &findings[i]; !isExplained[i] && (rule.isShownBy(f) || rule.leadsTo(f, nodes, groups)) {
 				explains = append(explains, i)
 			}
 		}
-		if len(explains) > 1 || (len(explains) == 1 && findings[explains[0]].awaitsInit) { // its finding does not name it
+		if len(explains) > 1 || rule.isImplicit {
 			causes = append(causes, rule.describe(nodes, groups, explains))
 			for _, i := range explains {
 				isExplained[i] = true
@@ -128,21 +151,24 @@ func inWords(names []string) string {
 	return strings.Join(names, "")
 }
 
+// IsExplained reports whether the finding with an index follows from a cause.
+func (r Report) IsExplained(index int) bool {
+	return slices.ContainsFunc(r.Causes, func(c Cause) bool { return slices.Contains(c.Explains, index) })
+}
+
 // Problems has a line for each cause, followed by indented ones for its findings, and then a line for each other
 // finding that fails the verdict.
 func (r Report) Problems() (lines []string) {
-	isExplained := map[int]bool{}
 	for _, c := range r.Causes {
 		lines = append(lines, c.Summary+" "+c.Action)
 		for _, i := range c.Explains {
 			consequence := r.Findings[i]
 			consequence.Action = ""
 			lines = append(lines, "- "+strings.TrimSpace(consequence.String()))
-			isExplained[i] = true
 		}
 	}
 	for i, f := range r.Findings {
-		if f.Unhealthy && !isExplained[i] {
+		if f.Unhealthy && !r.IsExplained(i) {
 			lines = append(lines, f.String())
 		}
 	}

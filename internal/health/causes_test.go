@@ -49,6 +49,10 @@ func TestOneCauseIsOneProblem(t *testing.T) {
 			},
 			[]string{"The secrets or the certificates of n2 "},
 		},
+		"full disks": {
+			func(g *Group) { g.Members[0].DiskFull, g.Members[2].DiskFull = "full", "full" },
+			[]string{"The disk space of n0 and n2 has run out"},
+		},
 		"no cluster init": {
 			func(g *Group) { g.Leader, g.Peers, g.AwaitsInit = nil, nil, g.Name == "a" },
 			[]string{"The cluster has not been initialized"},
@@ -71,6 +75,26 @@ func TestOneCauseIsOneProblem(t *testing.T) {
 		}
 		if first, _, _ := strings.Cut(report.Headline(), "\n"); (first == "") != (len(lines) == 0) || (first != "" && !strings.HasPrefix(lines[0], first)) {
 			t.Errorf("%s: the headline is %q", name, first)
+		}
+	}
+}
+
+func TestAnExpiredCertificateIsNamed(t *testing.T) {
+	denied := AdminDenied.Find("address", "10.0.0.11:8082").Failing().WithExpiredCertificate("n1")
+	differ := func(node string) Finding {
+		return CredentialsDiffer.Find("node", node, "nodes", "n0", "group", "a").Failing()
+	}
+	for name, c := range map[string]struct {
+		findings  []Finding
+		explained int
+	}{
+		"only the admin port has failed": {[]Finding{denied}, 1},
+		"the peers have failed too":      {[]Finding{differ("n1"), denied}, 2},
+		"another node has other secrets": {[]Finding{differ("n2"), denied}, 1},
+	} {
+		report := NewReport(c.findings)
+		if !strings.HasPrefix(report.Headline(), "The TLS certificate of n1 has expired") || len(report.Causes[0].Explains) != c.explained {
+			t.Errorf("%s: the causes are %+v", name, report.Causes)
 		}
 	}
 }

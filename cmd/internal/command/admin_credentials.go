@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftmq/raftmq/config"
 	"github.com/raftmq/raftmq/console"
+	"github.com/raftmq/raftmq/internal/health"
 )
 
 // Credentials returns what the command shows the admin ports: the token of --token-file, of the context, of the cluster
@@ -113,10 +114,14 @@ func Denied(f *console.Nodes) error {
 	if len(f.Denied) == 0 {
 		return nil
 	}
-	if len(f.Denied) == 1 {
-		return f.Denied[0]
+	var err error = f.Denied[0]
+	if console.HasExpiredCertificate(err) {
+		err = fmt.Errorf("%w\n→ %s", err, health.RenewCertificate)
 	}
-	return fmt.Errorf("%w\n%d more admin ports refuse the request", f.Denied[0], len(f.Denied)-1)
+	if len(f.Denied) > 1 {
+		err = fmt.Errorf("%w\n%d more admin ports refuse the request", err, len(f.Denied)-1)
+	}
+	return err
 }
 
 // unanswered explains why no member was found.

@@ -82,7 +82,7 @@ func examine(cmd *cobra.Command, env command.Environment, admin *command.Admin, 
 		if err != nil {
 			return nil, err
 		}
-		printCause(cmd, found)
+		printCause(cmd, found, nil)
 		running(cmd.Context(), &r, found, found.Ports(), nil)
 		accessControl(cmd.Context(), &r, found)
 		reserveTimes(cmd.Context(), &r, found)
@@ -145,7 +145,7 @@ func examine(cmd *cobra.Command, env command.Environment, admin *command.Admin, 
 		}
 	}
 
-	printCause(cmd, found)
+	printCause(cmd, found, away)
 	running(cmd.Context(), &r, found, ports, away)
 	accessControl(cmd.Context(), &r, found)
 	reserveTimes(cmd.Context(), &r, found)
@@ -163,9 +163,10 @@ func examine(cmd *cobra.Command, env command.Environment, admin *command.Admin, 
 	return r, nil
 }
 
-// printCause begins the output with what several of the findings follow from.
-func printCause(cmd *cobra.Command, found *console.Nodes) {
-	if !command.IsJSON(cmd) && len(found.Verdict().Causes) > 0 {
+// printCause begins the output with the first problem of a running cluster, from which other findings may follow. away
+// are the nodes of this machine that are not started, which is no problem before their first start.
+func printCause(cmd *cobra.Command, found *console.Nodes, away []string) {
+	if !command.IsJSON(cmd) && len(found.Members) > 0 && (len(away) == 0 || len(found.Verdict().Causes) > 0) {
 		fmt.Fprint(cmd.ErrOrStderr(), command.Headline(found))
 	}
 }
@@ -243,7 +244,7 @@ func (r report) print(out io.Writer, all bool) {
 			continue
 		}
 		rows = append(rows, []string{strings.ToUpper(f.Level), f.Check, f.Of, f.Found})
-		if f.Advice != "" {
+		if f.Advice != "" && !f.hasCause {
 			rows = append(rows, []string{"", "", "", "→ " + f.Advice})
 		}
 	}

@@ -21,8 +21,8 @@ func TestHealthFindingsAreWarnings(t *testing.T) {
 		want finding
 	}{
 		"this": {func(w http.ResponseWriter, _ *http.Request) { json.NewEncoder(w).Encode(judged) },
-			finding{levelWarning, "health", "billing", judged.Findings[0].Summary, judged.Findings[0].Action}},
-		"older": {http.NotFound, finding{levelWarning, "health", "n0", "The consumer groups, backups and disk trends of G were not checked, because n0 runs an older release.", "Upgrade n0."}},
+			finding{Level: levelWarning, Check: "health", Of: "billing", Found: judged.Findings[0].Summary, Advice: judged.Findings[0].Action}},
+		"older": {http.NotFound, finding{Level: levelWarning, Check: "health", Of: "n0", Found: "The consumer groups, backups and disk trends of G were not checked, because n0 runs an older release.", Advice: "Upgrade n0."}},
 	} {
 		port := httptest.NewServer(tt.port)
 		leader := console.NodeMember{MemberView: console.MemberView{Group: "G", Node: "n0", Role: "leader", Serving: true}, Admin: port.Listener.Addr().String()}

@@ -21,6 +21,8 @@ type finding struct {
 	Of     string `json:"of"` // address, file or node that was looked at
 	Found  string `json:"found"`
 	Advice string `json:"advice,omitempty"`
+
+	hasCause bool // it follows from the cause above the table, whose advice replaces its own there
 }
 
 // report gathers findings in the order in which they are shown.
@@ -31,11 +33,11 @@ func (r *report) ok(check, of, format string, args ...any) {
 }
 
 func (r *report) warn(check, of, found, advice string) {
-	*r = append(*r, finding{levelWarning, check, of, command.Readable(found), advice})
+	*r = append(*r, finding{Level: levelWarning, Check: check, Of: of, Found: command.Readable(found), Advice: advice})
 }
 
 func (r *report) wrong(check, of, found, advice string) {
-	*r = append(*r, finding{levelWrong, check, of, command.Readable(found), advice})
+	*r = append(*r, finding{Level: levelWrong, Check: check, Of: of, Found: command.Readable(found), Advice: advice})
 }
 
 // count returns the number of findings at a level.

@@ -87,7 +87,7 @@ func (v *volume) judge(r *report, dir string) {
 	}
 	for _, k := range kinds {
 		if strings.HasPrefix(v.kind, k.prefix) {
-			*r = append(*r, finding{k.level, "file system", dir, fmt.Sprintf("it is on %s, %s", v.kind, k.why), k.advice})
+			*r = append(*r, finding{Level: k.level, Check: "file system", Of: dir, Found: fmt.Sprintf("it is on %s, %s", v.kind, k.why), Advice: k.advice})
 			return
 		}
 	}

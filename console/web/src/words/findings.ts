@@ -87,6 +87,8 @@ export const phrasesInChinese: Record<string, string> = {
 export const causesInChinese: typeof findingsInChinese = {
   "not_initialized": ["集群尚未初始化，因此无法发送消息。", "如果是首次启动，请运行 raftmq cluster init。如果它以前运行过，请改为启动保存其数据的节点。"],
   "majority_down": ["{nodes} 已宕机，因此无法向 {group} 发送消息。", "请启动 {nodes}，或检查机器和网络。如果它们无法恢复，请运行 raftmq raft recover；只存储在这些节点上的消息会丢失。"],
+  "certificate_expired": ["{nodes} 的 TLS 证书已过期，因此无法与其建立新连接。", "请用 raftmq config certificate 签发新证书并覆盖原文件，无需重启。"],
+  "disks_full": ["{nodes} 的磁盘空间已耗尽，因此在这些节点上发往 {group} 的消息被拒绝。消费者仍可读取。", freeDisk],
   "secrets_differ": ["{nodes} 与其他节点的密钥或证书不匹配，因此新连接无法建立。", "请先为所有节点提供最新的密钥和证书文件并重新加载配置，再重启任何节点。"],
   "no_nameserver": ["{group} 没有在任何 NameServer 上注册，因此客户端无法发送或消费。", "请启动 namesrv.addrs 中的 NameServer，并检查 Broker 能否连接它们、是否持有它们的密钥。"],
 };
