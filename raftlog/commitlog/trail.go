@@ -66,7 +66,8 @@ func (t *trail) evictBefore(l *Log, step int64) {
 		count++
 	}
 	passed := t.missing[:count]
-	if t.missing = t.missing[count:]; count == 0 {
+	t.missing = t.missing[count:]
+	if count == 0 {
 		return
 	}
 	l.eachPart(Extent{t.at, 1}, func(file vfs.File, off, _ int64) {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/raftmq/raftmq/broker"
@@ -53,7 +54,8 @@ func TestLivePopDoesNotWaitForReplaysOfLightQueues(t *testing.T) {
 				consumers.Go(func() { _, _ = p.at().pullQueue(queueA, 0, 0, "consumerGroup", liteGroup, "maxMsgNums", 1) })
 			}
 		}
-		time.Sleep(20 * time.Millisecond) // in virtual time, so the requests have arrived
+		time.Sleep(20 * time.Millisecond) // until the requests have arrived
+		synctest.Wait()
 		if took := popLive(); took > 50*time.Millisecond {
 			p.T.Errorf("the live pop took %v", took)
 		}

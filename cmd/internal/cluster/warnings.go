@@ -22,7 +22,7 @@ const (
 // warningsNotice has the first warnings about a healthy cluster, or about one of its broker groups. It leaves out what
 // a broker group does not report in time, which raftmq doctor then shows.
 func warningsNotice(ctx context.Context, f *console.Nodes, group string) string {
-	ctx, cancel := context.WithTimeout(ctx, warningsWait)
+	ctx, cancel := command.WithTimeout(ctx, warningsWait)
 	defer cancel()
 	report, _ := f.Health(ctx) // a broker group that fails is missing from it
 	return describeWarnings(report.Findings, group)

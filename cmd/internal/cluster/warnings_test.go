@@ -17,12 +17,17 @@ func TestStatusBeginsWithTheWarningsOfAHealthyCluster(t *testing.T) {
 		first, last string
 		lines       int
 	}{
-		"none":                     {},
-		"an unseen broker group":   {findings: []health.Finding{unseen}},
-		"a wrong clock":            {findings: []health.Finding{clock}, first: "The clock of n1", last: "→ Synchronize", lines: 2},
-		"a stuck consumer":         {findings: []health.Finding{behind}, first: "billing is", last: "→ Run raftmq group lag billing", lines: 2},
-		"only one broker group's":  {findings: []health.Finding{clock, behind}, group: "a", first: "The clock of n1", last: "→ Synchronize", lines: 2},
-		"more than fit the screen": {findings: []health.Finding{behind, behind, behind, behind, clock}, first: "The clock of n1", last: "raftmq doctor lists 2 more.", lines: 7},
+		"none":                    {},
+		"an unseen broker group":  {findings: []health.Finding{unseen}},
+		"a wrong clock":           {findings: []health.Finding{clock}, first: "The clock of n1", last: "→ Synchronize", lines: 2},
+		"a stuck consumer":        {findings: []health.Finding{behind}, first: "billing is", last: "→ Run raftmq group lag billing", lines: 2},
+		"only one broker group's": {findings: []health.Finding{clock, behind}, group: "a", first: "The clock of n1", last: "→ Synchronize", lines: 2},
+		"many": {
+			findings: []health.Finding{behind, behind, behind, behind, clock},
+			first:    "The clock of n1",
+			last:     "raftmq doctor lists 2 more.",
+			lines:    7,
+		},
 	}
 	for name, test := range tests {
 		text := describeWarnings(health.NewReport(test.findings).Findings, test.group)

@@ -42,9 +42,9 @@ func (m *Mirror) readStoredOffsets(ctx context.Context, new []broker) *storedOff
 // group had read them. Once the group has moved, its own offset no longer shows that.
 func overrunGroup(group string) string { return hashedProgressGroup("overrun@" + group) }
 
-// shiftedGroup is the consumer group that records a group's offset in the old queue, plus the shift of the copy. The sum
-// is stored because a broker accepts no offset beyond the end of its queue. It is needed only once direct messages lie
-// between the group's copies; until then it equals the offset of the progress group.
+// shiftedGroup is the consumer group that records a group's offset in the old queue, plus the shift of the copy. The
+// sum is stored because a broker accepts no offset beyond the end of its queue. It is needed only once direct messages
+// lie between the group's copies; until then it equals the offset of the progress group.
 func shiftedGroup(group string) string { return hashedProgressGroup("shifted@" + group) }
 
 // shift is by how much the offsets of the latest copies exceed those of their originals.

@@ -110,7 +110,8 @@ type Chart struct {
 
 // Total returns the chart of the broker group.
 func (r *Recorder) Total(of Range, now time.Time) *Chart {
-	c := r.chart(of, now, key{kind: kindStorage}, key{kind: kindExtra}, key{kind: kindRequests}, key{kind: kindTotal}) // the rates of the last key replace those of the nodes
+	// The rates of the last key replace those of the nodes.
+	c := r.chart(of, now, key{kind: kindStorage}, key{kind: kindExtra}, key{kind: kindRequests}, key{kind: kindTotal})
 	delete(c.Values, "connections")
 	delete(c.Latest, "connections")
 	return c
