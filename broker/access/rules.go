@@ -37,9 +37,10 @@ func ParseSource(text string) (netip.Prefix, error) {
 }
 
 func (r *Rule) matches(on Resource, action Action, from netip.Addr) bool {
-	if r.Actions&action == 0 || !r.Pattern.matches(on) {
-		return false
-	}
+	return r.Actions&action != 0 && r.Pattern.matches(on) && r.appliesAt(from)
+}
+
+func (r *Rule) appliesAt(from netip.Addr) bool {
 	for _, s := range r.Sources {
 		if s.Contains(from) {
 			return true
@@ -79,4 +80,19 @@ func decide(rules []Rule, on Resource, action Action, from netip.Addr) (by *Rule
 		}
 	}
 	return by
+}
+
+// Favors returns a rule through which a client at one address may have a right that it lacks at another: one that
+// allows only the first, or denies only the second. If it returns nil, all that Decide allows at the first address, it
+// allows at the second too.
+func (r *Rules) Favors(first, second netip.Addr) *Rule {
+	for _, rules := range [][]Rule{r.Custom, r.Default} {
+		for i := range rules {
+			atFirst, atSecond := rules[i].appliesAt(first.Unmap()), rules[i].appliesAt(second.Unmap())
+			if atFirst != atSecond && atFirst != rules[i].Deny {
+				return &rules[i]
+			}
+		}
+	}
+	return nil
 }

@@ -6,6 +6,7 @@ const (
 	ClientReport        = 32_001 // broker/internal/rpc
 	RecordEvents        = 32_003 // broker/internal/rpc
 	ConfirmStop         = 32_004 // broker/internal/rpc
+	DescribeClient      = 32_005 // remoting/protocol
 	CatalogInventory    = 32_020 // internal/admin
 	CatalogAdopt        = 32_021 // internal/admin
 	SetQuota            = 32_101 // internal/admin

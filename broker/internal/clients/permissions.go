@@ -8,6 +8,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/auth"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/internal/users"
+	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -133,5 +134,9 @@ func (c *Registry) mayConsume(ch *Client, group string) bool {
 // MayReceive reports whether the client's user is allowed one of the actions on a resource. The broker checks this
 // before it pushes anything to the client.
 func (ch *Client) MayReceive(authorizer *auth.Authorizer, on access.Resource, actions access.Action) bool {
+	own, isLocal := ch.Conn.(*remoting.Conn)
+	if isLocal && authorizer.CheckProxied(ch.Account, own).Denied() && authorizer.AuthorizationEnabled() {
+		return false
+	}
 	return !authorizer.Check(ch.Account, ch.Conn.RemoteAddr().Addr(), on, actions).Denied()
 }

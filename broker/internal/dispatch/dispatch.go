@@ -12,6 +12,7 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
 	"github.com/raftmq/raftmq/internal/cidr"
+	"github.com/raftmq/raftmq/internal/reqcode"
 	"github.com/raftmq/raftmq/internal/throttle"
 	"github.com/raftmq/raftmq/internal/tier"
 	"github.com/raftmq/raftmq/remoting"
@@ -74,6 +75,10 @@ func (d *Dispatcher) SetAdminNetworks(admin adminNetworks) { d.adminNetworks.Sto
 
 // Serve is called for each request of a client.
 func (d *Dispatcher) Serve(r *remoting.Request) {
+	if r.Code == reqcode.DescribeClient {
+		rpc.DescribeClient(r)
+		return
+	}
 	req := &rpc.Request{Request: r, Client: r.Conn.RemoteAddr(), Deadline: r.Received.Add(d.waitBudgetOf(r)), FirstOnewayAttempt: r.IsOneway()}
 	if known := d.hosts.Load(); known != nil {
 		req.Hosts = known.forClient(req.Client.Addr())
