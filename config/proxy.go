@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"net/netip"
 	"strconv"
 	"strings"
 
@@ -24,6 +25,21 @@ func (p Proxy) Ports() map[string]int {
 		}
 	}
 	return ports
+}
+
+// ListensAt reports whether dialing address evidently reaches RemotingListen. It looks no name up.
+func (p Proxy) ListensAt(address string) bool {
+	own, ownPort, ownErr := hostport.Split(p.RemotingListen)
+	host, port, err := hostport.Split(address)
+	if ownErr != nil || err != nil || port != ownPort {
+		return false
+	}
+	numeric := strings.NewReplacer("localhost", "127.0.0.1").Replace
+	own, host = numeric(own), numeric(host)
+	ownIP, _ := netip.ParseAddr(own) // a name gives the zero Addr
+	ip, _ := netip.ParseAddr(host)
+	isEverywhere := own == "" || ownIP.IsUnspecified()
+	return own == host || (isEverywhere && ip.IsLoopback())
 }
 
 func parseGroupPort(s string) (group string, port int, err error) {

@@ -32,3 +32,23 @@ func TestTheKeysOfTheProxyAreChecked(t *testing.T) {
 		t.Errorf("%v, %v", p.Ports(), err)
 	}
 }
+
+func TestAProxyRecognizesItsOwnAddress(t *testing.T) {
+	for _, c := range []struct {
+		listen, address string
+		want            bool
+	}{
+		{"127.0.0.1:9876", "127.0.0.1:9876", true},
+		{"127.0.0.1:9876", "localhost:9876", true},
+		{":9876", "[::1]:9876", true},
+		{"0.0.0.0:9876", "localhost:9876", true},
+		{":9876", "10.0.0.1:9876", false},
+		{"127.0.0.2:9876", "127.0.0.1:9876", false},
+		{":8080", "127.0.0.1:9876", false},
+		{"", "127.0.0.1:9876", false},
+	} {
+		if got := (Proxy{RemotingListen: c.listen}).ListensAt(c.address); got != c.want {
+			t.Errorf("%+v: got %t", c, got)
+		}
+	}
+}

@@ -25,6 +25,8 @@ type RemotingOptions struct {
 	Advertise string
 	// Ports are the ports of broker groups, by name. The default is derived from the name and the main port.
 	Ports map[string]int
+	// PortsOnDemand leaves the default ports to other programs until a client asks for a route that needs them.
+	PortsOnDemand bool
 
 	NameServers []string // "host:port" each
 	// CurrentNameServers lets NameServers change while the proxy runs. Optional.
@@ -65,13 +67,14 @@ func NewRemoting(o RemotingOptions) (*Remoting, error) {
 		return nil, err
 	}
 	r, err := relay.New(cluster, relay.Options{
-		Listener:  o.Listener,
-		Listen:    o.Listen,
-		Advertise: o.Advertise,
-		Ports:     o.Ports,
-		Limits:    o.Limits,
-		Memory:    o.Memory,
-		Logger:    logger,
+		Listener:      o.Listener,
+		Listen:        o.Listen,
+		Advertise:     o.Advertise,
+		Ports:         o.Ports,
+		PortsOnDemand: o.PortsOnDemand,
+		Limits:        o.Limits,
+		Memory:        o.Memory,
+		Logger:        logger,
 	})
 	if err == nil && o.Metrics != nil {
 		opts := prometheus.GaugeOpts{Name: metricRemotingConnections.Name, Help: metricRemotingConnections.Help}

@@ -92,7 +92,7 @@ var proxyGone = map[string]string{
 	"rocketMQClusterName":        "the brokers name the cluster",
 	"proxyMode":                  "every broker serves gRPC, and raftmq proxy does so alone",
 	"remotingListenPort":         "remoting clients connect to the NameServers and brokers, or to raftmq proxy --remoting-listen",
-	"remotingAccessAddr":         "pass it to raftmq proxy --remoting-advertise",
+	"remotingAccessAddr":         "only a proxy uses it, as --remoting-advertise, and it must be a host that clients can dial",
 	"maxMessageSize":             "the brokers' limit applies to gRPC clients too",
 	"useEndpointPortFromRequest": "routes always have the address that the client has used",
 }

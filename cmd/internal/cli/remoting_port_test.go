@@ -35,12 +35,25 @@ func TestRemotingListenPortServesBothProtocols(t *testing.T) {
 			last.AwaitOutput("startup successfully")
 
 			port := s.words.Replace("SECOND")
+			askAsRecentJava(t, "127.0.0.1:"+port)
+			if log := last.Output(); strings.Contains(log, "its own port") || strings.Contains(log, "has no port") {
+				t.Errorf("the proxy takes ports that no client needs:\n%s", log)
+			}
+
 			s.words = strings.NewReplacer("NAMESRV", port, "GRPC", port)
 			s.firstRemotingRequests(0, 1, false)
 			s.firstGRPCRequests(0)
 			checkBothWithTLS(t, "127.0.0.1:"+port)
 		})
 	}
+}
+
+// askAsRecentJava asks for a route as a client that needs only one port.
+func askAsRecentJava(t *testing.T, address string) {
+	c := remoting.NewClient(remoting.ClientOptions{Language: protocol.Java, Version: protocol.Version})
+	defer c.Close()
+	_, err := c.Invoke(t.Context(), address, &remoting.Command{Code: protocol.CodeGetRouteInfoByTopic, Ext: protocol.Fields{{Key: "topic", Value: "TBW102"}}})
+	harness.Must(t, err)
 }
 
 // checkBothWithTLS connects as stock clients do, which accept any certificate.

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"slices"
+
 	"github.com/spf13/cobra"
 
 	"github.com/raftmq/raftmq/cmd/internal/command"
@@ -32,7 +34,7 @@ A proxy needs neither the cluster file nor a secret: it passes on the credential
 nothing on disk, and any number of proxies can run behind one address.`,
 		Example: `  raftmq proxy --namesrv "10.0.0.1:9876;10.0.0.2:9876"
   raftmq proxy --listen 127.0.0.1:8081 --namesrv "10.0.0.1:9876;10.0.0.2:9876" --tls-ca ca.pem
-  raftmq proxy --listen "" --remoting-listen 127.0.0.1:8080 --namesrv "10.0.0.1:9876;10.0.0.2:9876"
+  raftmq proxy --listen "" --remoting-listen 127.0.0.1:9876 --namesrv "10.0.0.1:9876;10.0.0.2:9876"
   raftmq proxy -c cluster.hcl --listen :8081`,
 		Args: command.Usage(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd) },
@@ -40,7 +42,7 @@ nothing on disk, and any number of proxies can run behind one address.`,
 	o.settings.AddFile(cmd)
 	o.settings.Add(cmd, "namesrv.addrs", "namesrv", "n", "NameServer `ADDRESSES`, separated by ;")
 	o.settings.Add(cmd, "grpc.listen", "listen", "", "`ADDRESS` to listen on, e.g. :8081")
-	o.settings.Add(cmd, "proxy.remoting_listen", "remoting-listen", "", "also serve remoting clients at `ADDRESS`, e.g. 127.0.0.1:8080")
+	o.settings.Add(cmd, "proxy.remoting_listen", "remoting-listen", "", "also serve remoting clients at `ADDRESS`, e.g. 127.0.0.1:9876")
 	o.settings.Add(cmd, "proxy.remoting_advertise", "remoting-advertise", "", "`HOST[:PORT]` at which clients reach --remoting-listen, if it is forwarded")
 	o.settings.Add(cmd, "proxy.remoting_ports", "remoting-ports", "", "other ports for broker groups, as `GROUP=PORT,...`")
 	o.settings.Add(cmd, "grpc.admin_listen", "admin", "", "`ADDRESS` of the admin port")
@@ -65,6 +67,9 @@ func (o *proxyCommand) run(cmd *cobra.Command) error {
 	}
 	if c.GRPC.Listen == "" && c.Proxy.RemotingListen == "" {
 		return command.Usagef("the cluster file disables the gRPC port; specify an address with --listen :8081")
+	}
+	if i := slices.IndexFunc(c.Namesrv.Addrs, c.Proxy.ListensAt); i >= 0 {
+		return command.Usagef("the NameServer %s is this proxy itself; name the cluster's NameServers with --namesrv", c.Namesrv.Addrs[i])
 	}
 	options := process.Options{Env: o.settings.Env, Config: c, Load: load, PidFile: o.pidFile}
 	if (o.tls.Certificate == "") != (o.tls.Key == "") {

@@ -133,13 +133,17 @@ func reply(r *remoting.Request, resp *remoting.Command) {
 }
 
 // expire ends a call that has had no response in time. A long pull is only told to pull again, because clients pause
-// after an error.
-func (c *call) expire(group string) {
+// after an error. unreached is why there was no connection, if that is known.
+func (c *call) expire(group string, unreached error) {
 	if c.isPoll() && isPull(c.request.Code) {
 		c.finish(&remoting.Command{Code: protocol.PullRetryImmediately, Ext: unmovedPull(c.request)})
 		return
 	}
-	c.fail("the leader of broker group " + group + " did not answer the proxy")
+	why := "the leader of broker group " + group + " did not answer the proxy"
+	if unreached != nil {
+		why += ": " + unreached.Error()
+	}
+	c.fail(why)
 }
 
 // fail ends the call with the error that a follower would give (design D21).

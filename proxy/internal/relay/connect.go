@@ -35,7 +35,7 @@ func (l *link) run(ctx context.Context) {
 	var current *upstream
 	defer func() {
 		current.close()
-		l.sweep(false)
+		l.sweep(0)
 	}()
 
 	var failing, notBefore time.Time // since when attempts fail, and when the next may begin
@@ -118,10 +118,23 @@ func (l *link) dial(ctx context.Context, address string, changed <-chan struct{}
 		}
 	}()
 
+	next, err := l.connect(ctx, address)
+	if ctx.Err() != nil {
+		err = nil // it says nothing about the member
+	}
+	if err != nil && l.relay.unreached.Allow(address) {
+		l.relay.logger.Warn("leader not reached", "broker", l.group.name, "address", address, "error", err)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.unreached = err
+	return next
+}
+
+func (l *link) connect(ctx context.Context, address string) (*upstream, error) {
 	socket, err := l.relay.cluster.Dial(ctx, address)
 	if err != nil {
-		l.relay.logger.Debug("member not reached", "broker", l.group.name, "address", address, "error", err)
-		return nil
+		return nil, err
 	}
 	conn := remoting.NewConn(socket, remoting.ClientOptions{
 		Handler: remoting.HandlerFunc(func(r *remoting.Request) { l.session.push(r, l.group.name) }),
@@ -132,7 +145,12 @@ func (l *link) dial(ctx context.Context, address string, changed <-chan struct{}
 		},
 		Logger: l.relay.logger,
 	})
-	return &upstream{conn, socket, address, time.Now()}
+	next := &upstream{conn, socket, address, time.Now()}
+	if err := l.session.describeClient(ctx, conn); err != nil {
+		next.close()
+		return nil, err
+	}
+	return next, nil
 }
 
 // move replaces the connection old, which may be nil. The old member first finishes its calls, so that sends keep their

@@ -53,7 +53,7 @@ type groups struct {
 // group is a broker group.
 type group struct {
 	name    string
-	holding atomic.Bool // a link may have calls that wait for a connection
+	holding atomic.Bool // a link may have calls that wait for a connection, or a stale one
 
 	mu      sync.Mutex
 	leader  string        // the last address that the NameServers gave; "" if none yet
@@ -255,11 +255,11 @@ func (g *group) remove(l *link) {
 
 // sweep ends the overdue calls of all links.
 func (g *group) sweep() {
-	isSilent := g.silence(g.address()) >= silentAfter
+	silence := g.silence(g.address())
 	g.mu.Lock()
 	links := slices.Collect(maps.Keys(g.links))
 	g.mu.Unlock()
 	for _, l := range links {
-		l.sweep(isSilent)
+		l.sweep(silence)
 	}
 }

@@ -36,8 +36,11 @@ type link struct {
 	sent     map[*call]struct{}
 	busy     int  // sent calls other than long polls
 	leaving  bool // run waits for busy to fall
-	sentAway bool // the member has asked for a new connection
+	sentAway bool // the connection is to be replaced
+	stale    bool // the member has been silent for so long that TCP may take minutes to try again
 	closed   bool // the client has gone
+	// unreached is why the last attempt to connect has failed, or nil.
+	unreached error
 }
 
 func newLink(s *session, g *group) *link {
@@ -123,6 +126,10 @@ func (l *link) takeSentLocked(c *call) bool {
 // Until then it counts against the client's limits, and can be repeated.
 func (l *link) send(conn *remoting.Conn, c *call) {
 	req := relayed(&c.request.Command)
+	if !mayCarry(conn, req) {
+		l.answered(conn, c, new(refusedUnnamed))
+		return
+	}
 	if req.IsOneway() {
 		if err := conn.Oneway(req); err != nil {
 			l.failed(conn, c, err)
@@ -197,7 +204,7 @@ func (l *link) failed(conn *remoting.Conn, c *call, err error) {
 	switch {
 	case isHeld:
 	case errors.Is(err, remoting.ErrTimeout):
-		c.expire(l.group.name)
+		c.expire(l.group.name, nil)
 	default:
 		c.fail("relayed to broker group " + l.group.name + ": " + err.Error())
 	}
@@ -206,7 +213,7 @@ func (l *link) failed(conn *remoting.Conn, c *call, err error) {
 // attach sends the held calls in their order, and lets conn take new ones.
 func (l *link) attach(conn *remoting.Conn) {
 	for !conn.Closed() {
-		l.sweep(false)
+		l.sweep(0)
 		l.mu.Lock()
 		if l.sentAway {
 			l.mu.Unlock()
@@ -233,14 +240,15 @@ func (l *link) attach(conn *remoting.Conn) {
 }
 
 // sweep ends the calls that are of no use any more, and those that have waited too long for a connection or for a
-// silent member. A member that is only slow keeps its calls.
-func (l *link) sweep(isSilent bool) {
+// member that has been silent for so long. A member that is only slow keeps its calls.
+func (l *link) sweep(silence time.Duration) {
 	var ends []func()
 	now := time.Now()
 	isEnded := func(c *call, mayExpire bool) bool {
 		end := l.endLocked(c)
 		if end == nil && mayExpire && now.After(c.deadline) {
-			end = func() { c.expire(l.group.name) }
+			cause := l.unreached
+			end = func() { c.expire(l.group.name, cause) }
 		}
 		if end != nil {
 			ends = append(ends, end)
@@ -250,11 +258,12 @@ func (l *link) sweep(isSilent bool) {
 
 	l.mu.Lock()
 	l.held = slices.DeleteFunc(l.held, func(c *call) bool { return isEnded(c, true) })
-	if len(l.held) > 0 {
+	isSilent := silence >= silentAfter && !l.isUploadingLocked(now)
+	l.renewLocked(isSilent && silence >= probeMax, silence < watchEvery)
+	if len(l.held) > 0 || l.stale {
 		l.group.holding.Store(true)
 	}
 	if isSilent || l.closed || l.relay.stopping.Load() {
-		isSilent = isSilent && !l.isUploadingLocked(now)
 		for c := range l.sent {
 			if isEnded(c, isSilent) {
 				c.doubted = true
@@ -269,6 +278,20 @@ func (l *link) sweep(isSilent bool) {
 
 	for _, end := range ends {
 		end()
+	}
+}
+
+// renewLocked has the connection replaced when a member answers again after a long silence. Java clients would do that
+// themselves, but through the proxy their requests never time out.
+func (l *link) renewLocked(isLongSilent, answers bool) {
+	switch {
+	case l.conn == nil:
+		l.stale = false
+	case isLongSilent:
+		l.stale = true
+	case l.stale && answers:
+		l.conn, l.stale, l.sentAway = nil, false, true
+		l.wake.Ring()
 	}
 }
 
@@ -288,7 +311,7 @@ func (l *link) close() {
 	l.mu.Lock()
 	l.closed = true
 	l.mu.Unlock()
-	l.sweep(false)
+	l.sweep(0)
 }
 
 // isReady reports whether a call would be sent at once, to a member that answers.

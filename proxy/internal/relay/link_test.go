@@ -1,10 +1,14 @@
 package relay
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -220,6 +224,60 @@ func TestAConsumerCannotSkipToTheEndAfterAFailedOffsetQuery(t *testing.T) {
 		node.want(protocol.ServiceNotAvailable, end)
 		s.Pass(afterFailure)
 		node.want(protocol.Success, end)
+	})
+}
+
+// lostConn delivers nothing once it is lost, as when TCP has backed off or a firewall has forgotten it.
+type lostConn struct {
+	net.Conn
+	isLost func() bool
+}
+
+func (c lostConn) Write(b []byte) (int, error) {
+	if c.isLost() {
+		return len(b), nil
+	}
+	return c.Conn.Write(b)
+}
+
+func TestAConnectionIsReplacedAfterALongOutage(t *testing.T) {
+	runSite(t, oneGroup, func(s *site) {
+		var outages atomic.Int32
+		s.stop()
+		s.through = func(ctx context.Context, address string) (net.Conn, error) {
+			conn, err := s.Net.Host(proxyHost).Dial(ctx, address)
+			before := outages.Load()
+			return lostConn{conn, func() bool { return outages.Load() != before }}, err
+		}
+		s.startRelay(Options{})
+		a := s.goApp()
+		a.want(protocol.Success, heartbeatOf("me", "g"))
+
+		outages.Add(1)
+		s.Net.Cut(proxyHost, s.Groups[0].Leader().Node.Host)
+		s.Pass(3 * probeMax)
+		s.Net.HealAll()
+		s.Pass(probeMax)
+		if got := a.want(protocol.Success, sendOf("m")); got.took >= clientTimeout || !slices.Equal(s.consumers(s.Groups[0], "g"), []string{"me"}) {
+			s.T.Errorf("the send took %v, or the client has left its consumer group", got.took)
+		}
+	})
+}
+
+func TestAClientLearnsWhyTheLeaderIsNotReached(t *testing.T) {
+	runSite(t, oneGroup, func(s *site) {
+		const cause = "the certificate names another host"
+		s.stop()
+		s.through = func(ctx context.Context, address string) (net.Conn, error) {
+			if !slices.Contains(s.NameServers, address) {
+				return nil, errors.New(cause)
+			}
+			return s.Net.Host(proxyHost).Dial(ctx, address)
+		}
+		s.startRelay(Options{})
+		if got := s.goApp().want(protocol.ServiceNotAvailable, sendOf("m")); !strings.Contains(got.Remark, cause) {
+			s.T.Error(got.Remark)
+		}
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"hash/fnv"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -36,6 +37,8 @@ type ports struct {
 
 	mu     sync.Mutex
 	owners map[int]string   // the broker groups by their open ports
+	groups []string         // all known broker groups
+	wanted bool             // the default ports are to be open
 	faults map[string]error // why a broker group has no port; nil if it has one
 	closed bool
 }
@@ -53,6 +56,7 @@ func newPorts(o Options, serve func(net.Listener)) (*ports, error) {
 		publicHost: strings.Trim(o.Advertise, "[]"),
 		publicPort: int(main.Port()),
 		logger:     o.Logger,
+		wanted:     !o.PortsOnDemand,
 		owners:     map[int]string{},
 		faults:     map[string]error{},
 	}
@@ -90,13 +94,21 @@ func (p *ports) portOf(group string) int {
 func (p *ports) open(groups []string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, group := range groups {
+	if len(groups) > len(p.groups) { // none is ever forgotten, so a shorter list is an older one
+		p.groups = groups
+	}
+	p.openMissingLocked()
+}
+
+func (p *ports) openMissingLocked() {
+	for _, group := range p.groups {
 		port := p.portOf(group)
-		if p.closed || p.owners[port] == group {
+		isWanted := p.wanted || p.chosen[group] != 0
+		if p.closed || !isWanted || p.owners[port] == group {
 			continue
 		}
 
-		err := p.openLocked(group, groups)
+		err := p.openLocked(group)
 		if err == nil {
 			p.logger.Info("serving a broker group on its own port", "broker", group, "port", port)
 		} else if p.faults[group] == nil {
@@ -108,10 +120,10 @@ func (p *ports) open(groups []string) {
 
 // openLocked refuses a port that two broker groups could claim. Otherwise it might go to the other one after a
 // restart, and clients would commit their offsets there.
-func (p *ports) openLocked(group string, groups []string) error {
+func (p *ports) openLocked(group string) error {
 	const remedy = "choose another with --remoting-ports %s=PORT or proxy.remoting_ports"
 	port := p.portOf(group)
-	for _, other := range groups {
+	for _, other := range p.groups {
 		distance := p.portOf(other) - port
 		if other != group && (distance == 0 || distance == vipOffset || distance == -vipOffset) {
 			return fmt.Errorf("the proxy's port %d for broker group %s collides with that for %s: "+remedy, port, group, other, group)
@@ -149,6 +161,13 @@ func (p *ports) close() {
 	p.closed = true
 }
 
+// knows reports whether open has been told of a broker group.
+func (p *ports) knows(group string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Contains(p.groups, group)
+}
+
 // ownerOf returns the broker group of a port, or "" for the main port.
 func (p *ports) ownerOf(port uint16) string {
 	p.mu.Lock()
@@ -163,6 +182,10 @@ func (p *ports) mainAddress(local netip.Addr) string { return p.address(local, p
 func (p *ports) groupAddress(local netip.Addr, group string) (string, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if !p.wanted {
+		p.wanted = true
+		p.openMissingLocked()
+	}
 	port := p.portOf(group)
 	if p.owners[port] != group {
 		return "", cmp.Or(p.faults[group], fmt.Errorf("the proxy has no port for broker group %s at the moment", group))

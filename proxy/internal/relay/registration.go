@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -83,7 +84,8 @@ func (g *registration) isLive() bool { return len(g.live()) > 0 }
 
 // repeat sends the registration on a new connection. The result is closed when the last request has ended.
 func (g *registration) repeat(conn *remoting.Conn) <-chan struct{} {
-	requests, ended := g.live(), make(chan struct{})
+	requests := slices.DeleteFunc(slices.Clone(g.live()), func(req *remoting.Command) bool { return !mayCarry(conn, req) })
+	ended := make(chan struct{})
 	if len(requests) == 0 {
 		close(ended)
 	}

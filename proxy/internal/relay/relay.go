@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/raftmq/raftmq/internal/memory"
+	"github.com/raftmq/raftmq/internal/throttle"
 	"github.com/raftmq/raftmq/proxy/internal/brokers"
 	"github.com/raftmq/raftmq/remoting"
 )
@@ -22,13 +23,14 @@ var errStopping = errors.New("the proxy is stopping")
 
 // Options configure a Relay. The fields are described in proxy.RemotingOptions.
 type Options struct {
-	Listener  net.Listener
-	Listen    func(address string) (net.Listener, error)
-	Advertise string
-	Ports     map[string]int
-	Limits    remoting.Limits
-	Memory    memory.Shares
-	Logger    hclog.Logger
+	Listener      net.Listener
+	Listen        func(address string) (net.Listener, error)
+	Advertise     string
+	Ports         map[string]int
+	PortsOnDemand bool
+	Limits        remoting.Limits
+	Memory        memory.Shares
+	Logger        hclog.Logger
 }
 
 // Relay serves remoting clients.
@@ -41,7 +43,8 @@ type Relay struct {
 	toolConns  *remoting.Client // to NameServers, for other requests, after which they hide follower aliases
 	groups     *groups
 	ports      *ports
-	heartbeats *memory.Budget // for registrations, and for heartbeats that are answered but still under way
+	heartbeats *memory.Budget  // for registrations, and for heartbeats that are answered but still under way
+	unreached  throttle.PerKey // limits the log, by member
 
 	ctx      context.Context // ends when the last requests have had their time
 	cancel   context.CancelFunc

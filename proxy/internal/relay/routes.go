@@ -156,7 +156,7 @@ func (s *session) rewriteCluster(body []byte) ([]byte, error) {
 // rewriteBroker makes the proxy the only member of a broker group.
 func (s *session) rewriteBroker(b *protocol.BrokerData, atMainPort bool) (err error) {
 	name, local := protocol.GroupOf(b.BrokerName), s.conn.LocalAddr().Addr()
-	if s.relay.groups.find(name) == nil {
+	if !s.relay.ports.knows(name) {
 		s.relay.groups.refresh(name)
 	}
 

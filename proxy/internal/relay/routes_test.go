@@ -176,6 +176,24 @@ func TestABrokerGroupWithoutAPortIsRefusedWithTheRemedy(t *testing.T) {
 	}
 }
 
+func TestPortsOnDemandStayFreeUntilAClientNeedsThem(t *testing.T) {
+	runSite(t, simcluster.Options{Layout: simcluster.Shared(2, 1)}, func(s *site) {
+		s.stop()
+		s.startRelay(Options{PortsOnDemand: true, Ports: map[string]int{"g1": 9000}})
+		s.javaApp().want(protocol.Success, routeOfT)
+		s.Pass(2 * followPause)
+		s.connect(proxyHost+":9000", protocol.Go, goVersion).want(protocol.Success, sendOf("m"))
+		for _, port := range []string{":8178", ":8180"} {
+			ln, err := s.Net.Host(proxyHost).Listen(port)
+			s.Must(err)
+			s.Must(ln.Close())
+		}
+
+		s.connect(mainPort, protocol.Go, goVersion).want(protocol.Success, routeOfT)
+		s.goApp().want(protocol.Success, sendOf("m"))
+	})
+}
+
 func TestTheNumbersOfBrokerGroupsNeverChange(t *testing.T) {
 	for name, want := range map[string]int{
 		"RaftNode00": 0, "RaftNode12": 12, "broker-a": 0, "broker_c": 2, "b": 1, "g107": 7, "orders": 20, "g99999999999999999999": 38,

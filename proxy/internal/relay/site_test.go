@@ -33,6 +33,8 @@ type site struct {
 	*simcluster.Cluster
 	relay *Relay
 	stop  func() // returns when the relay has stopped
+	// through, unless nil, is how the next relay reaches members and NameServers.
+	through func(ctx context.Context, address string) (net.Conn, error)
 }
 
 func runSite(t *testing.T, o simcluster.Options, test func(*site)) {
@@ -56,7 +58,11 @@ func (s *site) startRelay(o Options) {
 	o.Listener, err = host.Listen(":8080")
 	s.Must(err)
 	o.Listen, o.Logger = host.Listen, hclog.NewNullLogger()
-	cluster, err := brokers.NewCluster(brokers.Options{NameServers: s.NameServers, Dial: host.Dial, Logger: o.Logger})
+	dial := host.Dial
+	if s.through != nil {
+		dial = s.through
+	}
+	cluster, err := brokers.NewCluster(brokers.Options{NameServers: s.NameServers, Dial: dial, Logger: o.Logger})
 	s.Must(err)
 	r, err := New(cluster, o)
 	s.Must(err)

@@ -62,7 +62,7 @@ func RunBroker(ctx context.Context, o Options, node, rejoin string) error {
 		return err
 	}
 	if o.SecondGRPC != "" { // a plain broker leaves the proxy block to raftmq proxy
-		remoting, err := p.remotingPort()
+		remoting, err := p.remotingPort(len(grpc) > 0)
 		if err != nil {
 			return err
 		}

@@ -150,7 +150,7 @@ func RunProxy(ctx context.Context, o Options) error {
 			return err
 		}
 	}
-	remoting, err := p.remotingPort()
+	remoting, err := p.remotingPort(len(services) > 0)
 	if err != nil {
 		return err
 	}

@@ -8,18 +8,25 @@ import (
 	"github.com/raftmq/raftmq/proxy"
 )
 
-// remotingPort opens proxy.remoting_listen, unless that is off or shares the second gRPC port.
-func (p *process) remotingPort() ([]service, error) {
-	address := p.config.Proxy.RemotingListen
-	if address == "" || p.sharesRemotingPort() {
+// remotingPort opens proxy.remoting_listen, unless that is off or secondGRPC has opened it. As there, a port from
+// RocketMQ's file that is taken stops nothing.
+func (p *process) remotingPort(servesGRPC bool) ([]service, error) {
+	address, isShared := p.config.Proxy.RemotingListen, p.sharesRemotingPort()
+	if address == "" || (isShared && servesGRPC) {
 		return nil, nil
 	}
-	ln, err := p.listenRemoting(address)
-	if err != nil {
+	switch ln, err := p.listenRemoting(address); {
+	case err == nil:
+		return []service{p.remotingProxy(ln)}, nil
+	case isShared:
+		p.logger.Warn(remotingPortTaken, "error", err)
+		return nil, nil
+	default:
 		return nil, err
 	}
-	return []service{p.remotingProxy(ln)}, nil
 }
+
+const remotingPortTaken = "remoting clients are not served at remotingListenPort"
 
 // sharesRemotingPort reports whether one port serves both remoting and gRPC, as RocketMQ's remotingListenPort does.
 func (p *process) sharesRemotingPort() bool {
@@ -40,6 +47,7 @@ func (p *process) remotingProxy(ln net.Listener) service {
 		Listen:             p.listenRemoting,
 		Advertise:          p.config.Proxy.RemotingAdvertise,
 		Ports:              p.config.Proxy.Ports(),
+		PortsOnDemand:      p.sharesRemotingPort(), // RocketMQ's file asks for one port, and other programs may need the rest
 		NameServers:        grpc.NameServers,
 		CurrentNameServers: grpc.CurrentNameServers,
 		Dial:               grpc.Dial,

@@ -27,6 +27,9 @@ func (p *process) secondGRPC(o proxy.Options) (services []service) {
 	ln, err := p.listenGRPC(address)
 	if err != nil {
 		p.logger.Warn("gRPC clients are not served at remotingListenPort", "error", err)
+		if p.sharesRemotingPort() {
+			p.logger.Warn(remotingPortTaken, "error", err)
+		}
 		return nil
 	}
 	if p.sharesRemotingPort() {
