@@ -13,6 +13,8 @@
 // signal and Signal sets it (signal_windows.go). A process that was given a pid file announces it with one more named
 // event (identity_windows.go). All these events disappear with their process.
 //
+// On Linux, a process can also release the memory that only its start has needed (memory_linux.go).
+//
 // # Invariants
 //
 //  1. A process that does not listen for SIGINT or SIGTERM is ended by them, on Windows too.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/raftmq/raftmq/broker"
+	"github.com/raftmq/raftmq/cmd/internal/osproc"
 	"github.com/raftmq/raftmq/config"
 	groupstate "github.com/raftmq/raftmq/internal/admin/placement"
 	"github.com/raftmq/raftmq/internal/wait"
@@ -233,6 +234,7 @@ func (p *process) announceProxy(ctx context.Context) error {
 	}
 	p.logger.Info(proxyReadyLine)
 	tellSystemd()
+	osproc.ReleaseStartupMemory()
 	<-ctx.Done()
 	return nil
 }
