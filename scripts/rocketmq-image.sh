@@ -74,6 +74,8 @@ host=rmqbroker expect '172.30.0.3:10911 success' run bash -c 'sh mqadmin updatet
 expect SEND_OK run sh -c 'sleep 1 && mqadmin sendMessage -t TestTopic -p hello | grep SEND'
 expect hello run raftmq topic consume TestTopic --from first --count 1
 for port in 8080 8081; do expect grpc-status grpc 172.30.0.4:$port; done
+expect SEND_OK run sh -c 'echo relayed | raftmq topic produce TestTopic -n rmqproxy:8080'
+expect relayed run raftmq topic consume TestTopic --from first --count 2 -n rmqproxy:8080
 expect healthy run bash -c 'exec 3<>/dev/tcp/rmqnamesrv/9876 && echo healthy'
 host=rmqbroker expect :10911 run netstat -ltn
 for pid in $(jobs -p); do kill "$pid" && wait "$pid"; done

@@ -35,4 +35,4 @@ END
 chmod 755 bin/*
 
 printf '%s\n' brokerClusterName=DefaultCluster brokerName=broker-a fileReservedTime=48 >conf/broker.conf
-echo '{}' >conf/rmq-proxy.json
+echo '{"remotingListenPort": 8080}' >conf/rmq-proxy.json
