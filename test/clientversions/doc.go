@@ -3,8 +3,8 @@
 //	go test ./test/clientversions -v -timeout 30m -args -table
 //
 // Each row sends singly and in batches, consumes with one retry, and goes on when a follower and then the leader is
-// killed. -only selects rows by name. It needs Linux, Java, Maven, Python and Node, and fetches the clients on first
-// use.
+// killed. -only selects rows by name, and -proxy puts raftmq proxy before the remoting clients. It needs Linux, Java,
+// Maven, Python and Node, and fetches the clients on first use.
 //
 // # What it is not
 //

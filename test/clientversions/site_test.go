@@ -36,9 +36,10 @@ var siteSettings = map[string]string{
 // row.
 type site struct {
 	*harness.Cluster
-	t        *testing.T
-	file     string
-	endpoint string // for gRPC: that of the node that stays up, in place of a load balancer
+	t          *testing.T
+	file       string
+	nameServer string // for remoting clients
+	endpoint   string // for gRPC: that of the node that stays up, in place of a load balancer
 }
 
 func startSite(t *testing.T, rows []row, flags ...string) *site {
@@ -62,7 +63,20 @@ func startSite(t *testing.T, rows []row, flags ...string) *site {
 		return true
 	})
 	s.declare(rows)
+	s.nameServer = s.Namesrv
+	if *withProxy {
+		s.startProxy()
+	}
 	return s
+}
+
+func (s *site) startProxy() {
+	base := harness.FreeBase(s.t)
+	s.nameServer = fmt.Sprint("127.0.0.1:", base)
+	ports := fmt.Sprintf("RaftNode00=%d,RaftNode01=%d,RaftNode02=%d", base+4, base+8, base+12)
+	cmd := harness.Command(s.t, "proxy", "--listen=", "--remoting-listen", s.nameServer, "--remoting-ports", ports,
+		"--namesrv", s.Namesrv, "--tls-ca", filepath.Join(filepath.Dir(s.file), "tls", "ca.pem"))
+	harness.Start(s.t, cmd).AwaitOutput("startup successfully")
 }
 
 // adaptFile gives the cluster free ports and admits clients without TLS. It returns the NameServer's address.

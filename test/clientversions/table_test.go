@@ -22,6 +22,7 @@ import (
 
 var (
 	withTable = flag.Bool("table", false, "run the table, which fetches its clients")
+	withProxy = flag.Bool("proxy", false, "let the remoting clients connect through raftmq proxy")
 	only      = flag.String("only", "", "run only the rows whose name matches this regular expression")
 )
 
@@ -112,7 +113,7 @@ func TestTable(t *testing.T) {
 
 // start runs the row's driver until the test ends, starts its consumer, and sends a first message.
 func (a *application) start(t *testing.T, s *site) error {
-	address := s.Namesrv
+	address := s.nameServer
 	if a.isGRPC {
 		address = s.endpoint
 	}
@@ -140,7 +141,7 @@ func (a *application) start(t *testing.T, s *site) error {
 		return ask(driver, harness.Request{Do: "send", Topic: a.name(), Body: strings.Join(bodies, ";")})
 	}
 	if a.frames != nil {
-		a.send = (&framesProducer{dialect: a.frames, nameServer: s.Namesrv, topic: a.name()}).send
+		a.send = (&framesProducer{dialect: a.frames, nameServer: s.nameServer, topic: a.name()}).send
 	}
 	if err := ask(driver, harness.Request{Do: "push", Topic: a.name(), Group: a.name(), Filter: "*"}); err != nil {
 		return err

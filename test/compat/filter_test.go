@@ -19,7 +19,7 @@ const routePoll = 3 * time.Minute
 func (c *cluster) choose(t *testing.T, topic, expression string, s *sink) {
 	t.Helper()
 	push, err := rocketmq.NewPushConsumer(consumer.WithNameServer(c.namesrv), consumer.WithGroupName(unique(t, "g")),
-		consumer.WithInstance(unique(t, "c")), fromFirst())
+		consumer.WithInstance(unique(t, "c")), consumer.WithCredentials(c.subscriber.credentials()), fromFirst())
 	if err != nil {
 		t.Fatal(err)
 	}

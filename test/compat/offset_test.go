@@ -105,7 +105,16 @@ func TestResetOfARunningGroup(t *testing.T) {
 	shared.startConsumer(t, group, topic, "*", s, fromFirst())
 	s.waitBodies(t, catchUp, want)
 	s.forget()
-	for _, addr := range shared.leaders(t) {
+	shared.resetToFirst(t, group, topic)
+	s.waitBodies(t, catchUp, want)
+}
+
+func (c *cluster) resetToFirst(t *testing.T, group, topic string) {
+	if c.operator != nobody { // package frame does not sign
+		c.mustRun(t, "group", "reset", group, "--topic", topic, "--to", "first")
+		return
+	}
+	for _, addr := range c.leaders(t) {
 		answer, err := frame.Call(addr, frame.Header{Code: 222, Version: 317, ExtFields: map[string]string{
 			"topic": topic, "group": group, "timestamp": "0", "isForce": "true",
 		}}, nil)
@@ -113,5 +122,4 @@ func TestResetOfARunningGroup(t *testing.T) {
 			t.Fatalf("reset: %+v, %v", answer.Header, err)
 		}
 	}
-	s.waitBodies(t, catchUp, want)
 }

@@ -1,10 +1,13 @@
 package compat
 
 import (
+	"bytes"
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -17,15 +20,20 @@ import (
 
 var proxyWith = flag.String("proxy", "", `the clients with which TestClientsThroughAProxy runs, such as "go java-5.5.0 node cpp"`)
 
-// javaThroughProxy are the cases of java/ that run through a proxy. Those of mqadmin bypass it, except for what a broker
-// asks of the consumers.
-var javaThroughProxy = strings.Fields(`extra sendSync sendAsync sendOneway sendBatch sendBySelector properties bigMessages tooBigMessage badQueue
-	transactions requestReply requestReplyAsync traces tags sqlFilter wrongSqlFilter twoGroups rebalance broadcasting longPolling namespace
-	orderly orderlyHandOver orderlyDeadLetterIsResent retryThenDead resetOffset offsetsKept queueOffsets
-	pull pullBlockIfNotFound litePullSubscribe litePullAssignAndSeek pop mqadmin_relays mqadmin_connections`)
+// goSuite are the files whose tests of the shared cluster also run through a proxy.
+var goSuite = strings.Fields("produce order consume offset retry pull filter")
+
+// What is left out needs a single broker group, the default delay levels, or a cluster that serves unsigned requests.
+const goLeftOut = "TestTopicIsCreatedBySending|TestDelayLevels|TestNewGroupOnAnEmptyTopic"
+
+var javaLeftOut = []string{"-autoCreatedTopic", "-delayLevels", "-mqadmin_more"} // the last bypasses the proxy, and leaves files here
+
+// onePortLeftOut are the cases that need the ports of the broker groups; see docs/limits.md.
+var onePortLeftOut = []string{"-vipChannel", "-queryMessageByKey"}
 
 // TestClientsThroughAProxy has stock clients without TLS use the three broker groups of config init --secure through
-// raftmq proxy, after the broker process of one machine was killed. Java clients reach nothing but one forwarded port.
+// raftmq proxy, after the broker process of one machine was killed. Recent Java clients reach nothing but one
+// forwarded port.
 func TestClientsThroughAProxy(t *testing.T) {
 	names := strings.Fields(*proxyWith)
 	if len(names) == 0 {
@@ -59,11 +67,11 @@ func TestClientsThroughAProxy(t *testing.T) {
 	run := func(name string, test func(*testing.T)) { running.Go(func() { t.Run(name, test) }) }
 	for _, name := range names {
 		if version, ok := strings.CutPrefix(name, "java-"); ok {
-			cases := slices.Concat([]string{"extra"}, strings.Fields(os.Getenv("COMPAT_CASES")))
-			if len(cases) == 1 {
-				cases = javaThroughProxy
+			through, cases := &local.cluster, slices.Concat([]string{"extra"}, javaLeftOut, strings.Fields(os.Getenv("COMPAT_CASES")))
+			if version == "4.9.8" || version >= "5.1" {
+				through, cases = forwarded, append(cases, onePortLeftOut...)
 			}
-			run(name, func(t *testing.T) { forwarded.runJavaCases(t, version, cases...) })
+			run(name, func(t *testing.T) { through.runJavaCases(t, version, cases...) })
 		} else if name != "go" {
 			a := &accessClient{name: name}
 			a.start(t, local)
@@ -73,9 +81,37 @@ func TestClientsThroughAProxy(t *testing.T) {
 			for feature, test := range goFeatures {
 				run("go "+feature, func(t *testing.T) { test(&local.cluster, t) })
 			}
+			run("go suite", local.runGoSuite)
 		}
 	}
 	running.Wait()
+}
+
+// runGoSuite runs the tests of goSuite in a process for which c is the shared cluster.
+func (c *cluster) runGoSuite(t *testing.T) {
+	var names []string
+	for _, file := range goSuite {
+		text, err := os.ReadFile(file + "_test.go")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, test := range regexp.MustCompile(`(?ms)^func (Test\w+)\(.*?^}`).FindAllSubmatch(text, -1) {
+			if bytes.Contains(test[0], []byte("shared.")) {
+				names = append(names, string(test[1]))
+			}
+		}
+	}
+	binary, err := program()
+	if err != nil || len(names) == 0 {
+		t.Fatal(names, err)
+	}
+	command := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.skip="+goLeftOut, "-test.run=^("+strings.Join(names, "|")+")$")
+	command.Env = append(c.environment(), "NAMESRV_ADDR="+c.namesrvList(), "TEST_BINARY="+binary)
+	out, err := command.CombinedOutput()
+	t.Logf("%s", out)
+	if err != nil {
+		t.Error(err)
+	}
 }
 
 // addUsers creates the users of requireCredentials.

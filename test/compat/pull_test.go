@@ -16,7 +16,7 @@ func newPullConsumer(t *testing.T, group, topic string) rocketmq.PullConsumer {
 	t.Helper()
 	c, err := rocketmq.NewPullConsumer(
 		consumer.WithNameServer(shared.namesrv), consumer.WithGroupName(group), consumer.WithInstance(unique(t, "c")),
-		fromFirst(),
+		consumer.WithCredentials(shared.subscriber.credentials()), fromFirst(),
 	)
 	if err != nil {
 		t.Fatal(err)

@@ -41,6 +41,7 @@ func search(full bool) []phase {
 				flags: "-timeout 20m -run 'TestAccessOfStockClients|TestFeaturesWithCredentials'", packages: "."}},
 			{name: "remoting-proxy", tests: &goTest{dir: "test/compat", flags: "-timeout 20m -run TestClientsThroughAProxy", packages: ".",
 				args: "-proxy 'go java-4.9.8 java-5.5.0 node cpp'"}},
+			{name: "proxied-versions", tests: &goTest{flags: "-timeout 40m", packages: "./test/clientversions", args: "-table -proxy"}},
 			{name: "migration", script: "scripts/migration-check.sh version=5.5.0 && scripts/migration-check.sh version=4.9.7"},
 			{name: "migration-guide", script: "scripts/migration-guide.sh"},
 			{name: "migration-producers", script: "scripts/migration-check.sh order=producers"},

@@ -9,7 +9,7 @@ import java.util.List;
  *
  * <pre>
  *   Main cases NAMESRV [NAME...]      the cases, all or the named ones; "extra" adds those of features that may be missing,
- *                                     "failover" is for those of {@link FailoverCases} alone
+ *                                     "failover" is for those of {@link FailoverCases} alone, and -NAME leaves a case out
  *   Main admin NAMESRV                mqadmin commands from the standard input, see {@link AdminRun}
  *   Main access NAMESRV               what users may do, see {@link AccessRun}
  *   Main replay NAMESRV GROUP TOPIC TAGS PAUSE   a pull consumer that prints what it reads, see {@link Replay}
@@ -97,6 +97,8 @@ public final class Main {
             all.addAll(0, RightsCases.all());
             all.addAll(ExtraCases.all());
         }
+        all.removeIf(c -> names.contains("-" + c.name()));
+        names.removeIf(name -> name.startsWith("-"));
         if (!names.isEmpty()) {
             all.removeIf(c -> !names.contains(c.name()));
         }
