@@ -5,7 +5,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/raftmq/raftmq/broker"
@@ -41,7 +40,7 @@ func TestLivePopDoesNotWaitForReplaysOfLightQueues(t *testing.T) {
 
 		removeHook := p.Leader().Node.Disk.AddHook(func(op *vfs.Op) error {
 			if op.Kind == vfs.OpRead && strings.Contains(op.Path, "/commitlog/") {
-				time.Sleep(200 * time.Millisecond)
+				<-time.After(200 * time.Millisecond) // a slow disk
 			}
 			return nil
 		})
@@ -54,8 +53,7 @@ func TestLivePopDoesNotWaitForReplaysOfLightQueues(t *testing.T) {
 				consumers.Go(func() { _, _ = p.at().pullQueue(queueA, 0, 0, "consumerGroup", liteGroup, "maxMsgNums", 1) })
 			}
 		}
-		time.Sleep(20 * time.Millisecond) // until the requests have arrived
-		synctest.Wait()
+		p.Pass(20 * time.Millisecond) // until the requests have arrived
 		if took := popLive(); took > 50*time.Millisecond {
 			p.T.Errorf("the live pop took %v", took)
 		}
