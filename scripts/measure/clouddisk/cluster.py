@@ -33,6 +33,7 @@ class Cluster:
     """A dev cluster, and the trials on it. A trial returns its figures."""
 
     first_leader = ("127.0.0.1", 10911)
+    fill_slowdown = 1
 
     def __init__(self, program: Path, directory: Path, options: argparse.Namespace) -> None:
         self.program = program
@@ -92,13 +93,18 @@ class Cluster:
 
     def fill(self, with_reminders: bool) -> Figures:
         """Fills the log, and measures how late the last reminder comes."""
-        duration = f"--duration {self.fill_seconds}s --warmup 0s"
-        delay = self.fill_seconds + (REMINDER_SECONDS if with_reminders else 1)
-        reminders = self.pool.submit(self.bench, f"e2e -t reminders --rate 400 {duration} --delay {delay}s --together", 1)
-        events = self.pool.submit(self.bench, f"produce -t events --size 24KiB --rate 750 {duration}")
-        orders = self.bench(f"produce -t orders --keys --rate {ORDERS_PER_SECOND} {duration}")
+        seconds = self.fill_seconds * self.fill_slowdown
+        delay = seconds + (REMINDER_SECONDS if with_reminders else 1)
+
+        def pace(rate: int) -> str:
+            return f"--rate {rate // self.fill_slowdown} --concurrency {rate // 10} --duration {seconds}s --warmup 0s"
+
+        reminders = self.pool.submit(self.bench, f"e2e -t reminders {pace(400)} --delay {delay}s --together", 1)
+        events = self.pool.submit(self.bench, f"produce -t events --size 24KiB {pace(750)}")
+        orders = self.bench(f"produce -t orders --keys {pace(ORDERS_PER_SECOND)}")
         figures = {
-            "orders a second": orders["messages_per_second"],
+            "orders": orders["messages"],
+            "events": events.result()["messages"],
             "failed sends": orders["errors"] + events.result()["errors"],
         }
         self.drop_log()

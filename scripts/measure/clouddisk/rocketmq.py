@@ -17,6 +17,7 @@ class RocketMQ(Cluster):
     """A master and two slaves, each on the disk of one node. The program is only their client."""
 
     first_leader = ("127.0.0.1", 9886)
+    fill_slowdown = 2  # at the full rate it refuses sends
 
     def start(self, cgroups: dict[str, Path]) -> None:
         (self.directory / "lib").symlink_to(self.options.rocketmq)

@@ -6,8 +6,8 @@
 
 In each round, each system gets a new cluster of three nodes, in network and mount namespaces of its own. Each node has
 an emulated disk (main.go), unless --local is given. For a minute, the log is filled with 2,000 orders of 1 KiB, 400
-scheduled reminders and 750 events of 24 KiB a second, which RocketMQ can store too. It is dropped from the page cache
-before each trial; the indexes stay there.
+scheduled reminders and 750 events of 24 KiB a second; RocketMQ gets the same messages in two minutes. The log is
+dropped from the page cache before each trial; the indexes stay there.
 
 The figures of each trial go to standard error as JSON, and a table of medians and ranges to standard output.
 It needs Linux, root, FUSE, loop devices, Go and an idle machine.
