@@ -48,13 +48,16 @@ func TestHowAHoldEnds(t *testing.T) {
 	for _, tt := range []struct {
 		name             string
 		proposals, bytes int
+		isBehindReads    bool
 		wantWait         time.Duration
 	}{
-		{"enough proposals", holdProposalsMax, 1, 0},
-		{"enough bytes", 2, holdBytesMax / 2, 0},
-		{"too few proposals", holdProposalsMax - 1, 1, holdTimeMax},
+		{"enough proposals", holdProposalsMax, 1, false, 0},
+		{"enough bytes", 2, holdBytesMax / 2, false, 0},
+		{"too few proposals", holdProposalsMax - 1, 1, false, holdTimeMax},
+		{"commits that wait behind reads are not held", 1, 1, true, 0},
 	} {
 		proposerBubble(t, Options{EntriesInFlight: 1}, func(t *testing.T, p *proposer, entries <-chan *fakeFuture) {
+			p.isBehindReads = func() bool { return tt.isBehindReads }
 			done := make(outcomes, 2000)
 			propose := func(proposals, bytes int) {
 				for range proposals {

@@ -112,11 +112,21 @@ func (d *Disk) addReaders(n int) {
 func (d *Disk) BacklogDelay() time.Duration {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.limit == 0 || !isRecent(d.current.began) {
+	if !d.hasLimit() {
 		return 0
 	}
 	return min(max(time.Until(d.paid), 0), memory)
 }
+
+// LimitsBacklogs reports whether the readers of backlogs are being slowed down, because they have delayed commits.
+func (d *Disk) LimitsBacklogs() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.hasLimit()
+}
+
+// hasLimit reports whether there is a limit that is not outdated. d.mu is held.
+func (d *Disk) hasLimit() bool { return d.limit > 0 && isRecent(d.current.began) }
 
 // IsNeeded reports whether housekeeping should yield, because others read from the disk or its commits are slow.
 func (d *Disk) IsNeeded() bool {

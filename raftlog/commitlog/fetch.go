@@ -207,6 +207,9 @@ func (l *Log) tailStart() offset.Physical {
 // 0 unless reads from the disk delay the commits of a log on the same disk.
 func (l *Log) BacklogDelay() time.Duration { return l.disk.BacklogDelay() }
 
+// LimitsBacklogs reports whether there are such delays now.
+func (l *Log) LimitsBacklogs() bool { return l.disk.LimitsBacklogs() }
+
 // coldPart is the part of the log that recent misses suggest is not in the page cache.
 type coldPart struct {
 	end    atomic.Int64 // an offset.Physical
