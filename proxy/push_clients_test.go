@@ -125,6 +125,36 @@ func TestNodeGetsTheRetryDelaysOfItsGroupThroughAnyMember(t *testing.T) {
 	}
 }
 
+func TestARetryDelayOfTheConsumerGroupMayExceedTheLongestInvisibilityTimeout(t *testing.T) {
+	const day = 24 * time.Hour
+	bubble(t, 1, func(t *testing.T, c *cluster) {
+		c.createGroup(false, 16, "T")
+		group := protocol.DefaultSubscriptionGroupConfig("g")
+		group.GroupRetryPolicy = []byte(`{"customizedRetryPolicy":{"next":[2592000000,1000]}}`)
+		c.sim.Must(c.admin.Admin().CreateGroup(c.sim.Ctx, "c", group))
+		python := asStockClient(t, "PYTHON", "5.1.2")
+
+		for delay, want := range map[time.Duration]pb.Code{
+			day:          pb.Code_OK,
+			30 * day:     pb.Code_OK,
+			31 * day:     pb.Code_ILLEGAL_INVISIBLE_TIME,
+			-time.Second: pb.Code_ILLEGAL_INVISIBLE_TIME,
+		} {
+			send(t, c.dial(0), newMessage("T", delay.String()), pb.Code_OK)
+			m, _ := c.awaitDelivery(python)
+			resp, err := c.dial(0).ChangeInvisibleDuration(python, &pb.ChangeInvisibleDurationRequest{
+				Group:             groupG,
+				Topic:             topicT,
+				ReceiptHandle:     m.GetReceiptHandle(),
+				InvisibleDuration: durationpb.New(delay),
+			})
+			if err != nil || resp.Status.Code != want {
+				t.Errorf("%v: %v, %v", delay, resp.GetStatus(), err)
+			}
+		}
+	})
+}
+
 func TestNodeGetsSmallAnswersAsOftenAsItAsks(t *testing.T) {
 	withTeam(t, false, nil, func(t *testing.T, w *team) {
 		w.offer(10 * consume.DefaultListeners)

@@ -44,6 +44,9 @@ func (s *consumer) Complete(ctx context.Context, settings *pb.Settings) {
 	s.instance.join(joining, subscription.GetGroup().GetName())
 }
 
+// retryDelayMax is the longest invisibility timeout that brokers accept. Longer delays of a policy are cut to it.
+const retryDelayMax = 30 * 24 * time.Hour
+
 // isUnknown reports whether the settings are defaults because no broker has answered yet, as just after a restart.
 func isUnknown(group *protocol.SubscriptionGroupConfig) bool { return group.GroupName == "" }
 
@@ -51,7 +54,11 @@ func isUnknown(group *protocol.SubscriptionGroupConfig) bool { return group.Grou
 // itself. Otherwise it reports each failure, and the message waits in the broker, where it blocks only its message
 // group. Lite consumers can suspend a lite topic only in the first way.
 func (s *consumer) keepsOrderItself(group *protocol.SubscriptionGroupConfig) bool {
-	return group.Attributes[topicattr.AttributeLiteParent] != "" || s.traits.retriesInOrder
+	return isLiteGroup(group) || s.traits.retriesInOrder
+}
+
+func isLiteGroup(group *protocol.SubscriptionGroupConfig) bool {
+	return group.Attributes[topicattr.AttributeLiteParent] != ""
 }
 
 // groupPolicy is the policy of a consumer group as RocketMQ's tools set it; times are ms.
@@ -78,12 +85,30 @@ func (p *groupPolicy) listsDelays() bool {
 	return p.Type != "EXPONENTIAL" && p.Customized != nil && len(p.Customized.Next) > 0
 }
 
+// delayOf converts a delay of a groupPolicy.
+func delayOf(ms int64) time.Duration {
+	return time.Duration(min(ms, retryDelayMax.Milliseconds())) * time.Millisecond
+}
+
+// longestRetryDelay returns the longest delay for which a push consumer of the consumer group may ask.
+func longestRetryDelay(group *protocol.SubscriptionGroupConfig) time.Duration {
+	policy := retryPolicy(group, anyPolicy)
+	longest := policy.GetExponentialBackoff().GetMax().AsDuration()
+	for _, delay := range policy.GetCustomizedBackoff().GetNext() {
+		longest = max(longest, delay.AsDuration())
+	}
+	return roundUp(longest)
+}
+
+// roundUp rounds d up to whole seconds.
+func roundUp(d time.Duration) time.Duration { return (d + time.Second - 1).Truncate(time.Second) }
+
 // nodeRetryDelay returns the delay after a failed delivery to Node, counted from 1. That client cannot be told a list
 // of delays, but gets them all the same.
 func nodeRetryDelay(group *protocol.SubscriptionGroupConfig, delivery int) time.Duration {
 	if own := policyOf(group); own.listsDelays() {
 		delays := own.Customized.Next
-		return time.Duration(delays[min(delivery, len(delays))-1]) * time.Millisecond
+		return delayOf(delays[min(delivery, len(delays))-1])
 	}
 	return exponentialDelay(retryPolicy(group, onlyExponential).GetExponentialBackoff(), delivery)
 }
@@ -111,24 +136,39 @@ func (s *consumer) retryPolicyFor(group *protocol.SubscriptionGroupConfig, setti
 		}
 		policy.Strategy = customized(delays)
 	case e != nil && traits.misreadsSeconds && s.keepsOrderItself(group): // its lite consumers always retry by themselves
-		e.Initial = &durationpb.Duration{Seconds: e.Initial.AsDuration().Milliseconds()}
-		e.Max = &durationpb.Duration{Seconds: e.Max.AsDuration().Milliseconds()}
+		e.Initial = misreadAs(e.Initial)
+		e.Max = misreadAs(e.Max)
+	}
+
+	if traits.dropsFractions {
+		delays := policy.GetCustomizedBackoff().GetNext()
+		for i, delay := range delays {
+			delays[i] = durationpb.New(roundUp(delay.AsDuration()))
+		}
 	}
 	return policy
 }
 
+// misreadAs returns the duration that Node takes for d. Its timers fire at once if they exceed 32 bits.
+func misreadAs(d *durationpb.Duration) *durationpb.Duration {
+	return &durationpb.Duration{Seconds: min(d.AsDuration().Milliseconds(), math.MaxInt32)}
+}
+
 // retryPolicy says when a push consumer gets a message again that it could not consume.
 func retryPolicy(group *protocol.SubscriptionGroupConfig, form policyForm) *pb.RetryPolicy {
-	policy := &pb.RetryPolicy{MaxAttempts: group.RetryMaxTimes + 1}
+	policy := &pb.RetryPolicy{MaxAttempts: min(group.RetryMaxTimes, math.MaxInt32-1) + 1}
 	own := policyOf(group)
 	e := own.Exponential
 	isValid := e != nil && e.Initial > 0 && e.Max >= e.Initial && e.Multiplier >= 1
 	switch {
 	case own.Type == "EXPONENTIAL" && isValid:
-		policy.Strategy = Exponential(time.Duration(e.Initial)*time.Millisecond, time.Duration(e.Max)*time.Millisecond, e.Multiplier)
+		policy.Strategy = Exponential(delayOf(e.Initial), delayOf(e.Max), e.Multiplier)
 	case own.listsDelays() && form == onlyExponential:
 		used := min(len(own.Customized.Next), max(int(group.RetryMaxTimes), 1))
 		policy.Strategy = exponentialAbove(own.Customized.Next[:used])
+	case own.Type != "EXPONENTIAL" && form == onlyExponential && isLiteGroup(group):
+		// The client holds the message while it retries, so it has to be done before RenewMax, as with defaultDelays.
+		policy.Strategy = Exponential(5*time.Second, 10*time.Minute, 2)
 	case own.Type == "EXPONENTIAL" || form == onlyExponential:
 		policy.Strategy = Exponential(5*time.Second, 2*time.Hour, 2)
 	case own.listsDelays():
@@ -147,7 +187,7 @@ func exponentialAbove(delays []int64) *pb.RetryPolicy_ExponentialBackoff {
 		multiplier = max(multiplier, math.Pow(float64(max(delay, 1))/float64(first), 1/float64(i+1)))
 	}
 	longest := max(slices.Max(delays), first)
-	return Exponential(time.Duration(first)*time.Millisecond, time.Duration(longest)*time.Millisecond, float32(multiplier))
+	return Exponential(delayOf(first), delayOf(longest), float32(multiplier))
 }
 
 // defaultDelays are those of RocketMQ's delay levels, ms.
@@ -165,7 +205,7 @@ func Exponential(initial, most time.Duration, multiplier float32) *pb.RetryPolic
 func customized(delays []int64) *pb.RetryPolicy_CustomizedBackoff {
 	next := make([]*durationpb.Duration, len(delays))
 	for i, ms := range delays {
-		next[i] = durationpb.New(time.Duration(ms) * time.Millisecond)
+		next[i] = durationpb.New(delayOf(ms))
 	}
 	return &pb.RetryPolicy_CustomizedBackoff{CustomizedBackoff: &pb.CustomizedBackoff{Next: next}}
 }
