@@ -7,6 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/raftmq/raftmq/proxy/internal/consume"
@@ -77,6 +80,53 @@ func TestAnEmptyCacheMeansNothingOnAnUnbrokenDirectConnection(t *testing.T) {
 					t.Errorf("renewed %v", got)
 				}
 			})
+		})
+	}
+}
+
+// silentTelemetry is a telemetry stream on which the client sends nothing.
+type silentTelemetry struct {
+	grpc.ServerStream
+	ctx context.Context
+}
+
+func (s silentTelemetry) Context() context.Context      { return s.ctx }
+func (silentTelemetry) SendHeader(metadata.MD) error    { return nil }
+func (silentTelemetry) Send(*pb.TelemetryCommand) error { return nil }
+func (s silentTelemetry) Recv() (*pb.TelemetryCommand, error) {
+	<-s.ctx.Done()
+	return nil, s.ctx.Err()
+}
+
+// A balancer may share its connections and mark no request. Only the proxy with the telemetry stream then learns that
+// the client's connection has broken.
+func TestAnEmptyCacheCountsWhereTheTelemetryStreamIsMissing(t *testing.T) {
+	for _, tt := range []struct {
+		language, version string
+		age               time.Duration
+		hasStream         bool
+		isRenewed         bool
+	}{
+		{"JAVA", "5.0.7", 0, true, true},
+		{"JAVA", "5.0.7", 0, false, false},
+		{"DOTNET", "5.2.1", time.Minute, false, false},
+		{"GO", "5.1.4", 5 * time.Minute, false, true}, // its member has restarted
+		{"GO", "5.1.4", 7 * time.Minute, false, false},
+		{"GO", "5.1.4", 7 * time.Minute, true, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newDirectClient(t, tt.language, tt.version)
+			ctx := c.context()
+			if tt.hasStream {
+				go func() { _ = session.Of(ctx).ServeTelemetry(silentTelemetry{ctx: ctx}) }()
+			}
+			c.alive(t.Context(), tt.age)
+
+			c.receive("first", 0, 0, 10)
+			c.receive("second", 0, 0)
+			if got := c.renewedOffsets(); (len(got) > 0) != tt.isRenewed {
+				t.Errorf("%+v: renewed %v", tt, got)
+			}
 		})
 	}
 }

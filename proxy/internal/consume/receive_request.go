@@ -125,7 +125,7 @@ func (r *receive) forPush(ctx context.Context, req *pb.ReceiveMessageRequest, le
 		assignment:   assignment{r.topic.Name, queue.GetBroker().GetName(), queue.Id},
 		attempt:      req.GetAttemptId(),
 		connection:   session.ConnectionOf(ctx),
-		isForwarded:  hasForwardingHeader(ctx),
+		isForwarded:  hasForwardingHeader(ctx) || s.Telemetry.IsMissingFor(s.traits.reopensIn),
 		consumer:     s,
 		piecemeal:    s.traits.keepsPartial,
 		brokerGroups: brokerGroups,

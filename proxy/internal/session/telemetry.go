@@ -26,6 +26,7 @@ type telemetryRelay struct {
 
 	mu      sync.Mutex
 	streams []*telemetryStream // the newest last
+	ended   time.Time          // when a stream last ended
 }
 
 // telemetryStream is the only channel on which the server can send a request to a client.
@@ -262,11 +263,19 @@ func (t *telemetryRelay) isOpen() bool {
 	return len(t.streams) > 0
 }
 
+// IsMissingFor reports whether the client has no stream at this proxy, and has had none for d or more of its session.
+func (t *telemetryRelay) IsMissingFor(d time.Duration) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.streams) == 0 && time.Since(t.session.came) >= d && time.Since(t.ended) >= d
+}
+
 // remove unregisters a stream, and reports whether it was the last one.
 func (t *telemetryRelay) remove(l *telemetryStream) (last bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.streams = slices.DeleteFunc(t.streams, func(other *telemetryStream) bool { return other == l })
+	t.ended = time.Now()
 	return len(t.streams) == 0
 }
 
