@@ -239,13 +239,17 @@ func local(c *config.Loaded, node string) ([]string, error) {
 // print shows what is wrong first, and what is as it should be only as a number, unless all of it is wanted.
 func (r report) print(out io.Writer, all bool) {
 	rows := [][]string{}
+	hasCauseAdvice := false
 	for _, f := range r.worstFirst() {
 		if f.Level == levelOK && !all {
 			continue
 		}
 		rows = append(rows, []string{strings.ToUpper(f.Level), f.Check, f.Of, f.Found})
-		if f.Advice != "" && !f.hasCause {
+		switch {
+		case f.causeAdvice == "" && f.Advice != "":
 			rows = append(rows, []string{"", "", "", "→ " + f.Advice})
+		case f.causeAdvice != "" && !hasCauseAdvice:
+			rows, hasCauseAdvice = append(rows, []string{"", "", "", "→ " + f.causeAdvice}), true
 		}
 	}
 	command.Table(out, rows)

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/raftmq/raftmq/console"
@@ -32,5 +33,14 @@ func TestHealthFindingsAreWarnings(t *testing.T) {
 			t.Errorf("%s release: %+v, want %+v", release, r, tt.want)
 		}
 		port.Close()
+	}
+}
+
+func TestTheTableHasTheAdviceOfACauseOnce(t *testing.T) {
+	consequence := finding{Level: levelWrong, Check: "members", Found: "no leader", Advice: "wait", causeAdvice: "start n1"}
+	var out strings.Builder
+	report{consequence, consequence}.print(&out, false)
+	if got := out.String(); strings.Count(got, "start n1") != 1 || strings.Contains(got, "wait") {
+		t.Errorf("the table is\n%s", got)
 	}
 }

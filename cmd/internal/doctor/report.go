@@ -22,7 +22,7 @@ type finding struct {
 	Found  string `json:"found"`
 	Advice string `json:"advice,omitempty"`
 
-	hasCause bool // it follows from the cause above the table, whose advice replaces its own there
+	causeAdvice string // that of the cause from which it follows; the table has it once, instead of Advice
 }
 
 // report gathers findings in the order in which they are shown.
