@@ -45,7 +45,7 @@ var causeRules = []causeRule{
 		consequences: []*Rule{NoLeader, NodeDown, NodeDownTolerated, AddressUnheld, AddressTakenOver},
 		summary:      "{nodes} {are} down, so nothing can be sent to {group}.",
 		action: "Start {nodes}, or check the machines and the network. If they are gone for good, run " +
-			remedy.Recover.Step + "; " + remedy.Recover.Loss + ".",
+			remedy.Recover.Step + " on a node that is left; " + remedy.Recover.Loss + ".",
 	},
 	{
 		id:           "certificate_expired",
@@ -71,7 +71,7 @@ var causeRules = []causeRule{
 	{
 		id:        "no_nameserver",
 		isShownBy: func(f *Finding) bool { return f.lacksNameServer },
-		summary:   "No NameServer has registered {group}, so clients cannot send or consume.",
+		summary:   "No NameServer has registered {group}, so new clients cannot send or consume, and running ones miss a change of leader.",
 		action:    "Start the NameServers in namesrv.addrs, and check that the brokers reach them and have their secret.",
 	},
 }
@@ -175,12 +175,14 @@ func (r Report) Problems() (lines []string) {
 	return lines
 }
 
-// Headline has two lines for the first problem: what is wrong, and what to do. It is empty for a healthy cluster.
+// Headline has two lines for the worst problem: what is wrong, and what to do. It is empty for a healthy cluster.
 func (r Report) Headline() string {
-	switch {
-	case len(r.Causes) > 0:
-		return r.Causes[0].Summary + "\n→ " + r.Causes[0].Action + "\n\n"
-	case r.Unhealthy:
+	for _, c := range r.Causes {
+		if r.Findings[c.Explains[0]].Severity == r.Status {
+			return c.Summary + "\n→ " + c.Action + "\n\n"
+		}
+	}
+	if r.Unhealthy {
 		return r.Findings[0].Summary + "\n→ " + r.Findings[0].Action + "\n\n"
 	}
 	return ""

@@ -98,3 +98,16 @@ func TestAnExpiredCertificateIsNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestAWarningsCauseDoesNotHideAnOutage(t *testing.T) {
+	expired := AdminDenied.Find("address", "10.0.0.11:8082").Failing().WithExpiredCertificate("n1")
+	full := func(node string) Finding { return DiskFull.Find("node", node, "group", "a") }
+	for want, findings := range map[string][]Finding{
+		"The disk of n0 is full":      {expired, full("n0")},
+		"The disk space of n0 and n2": {expired, full("n0"), full("n2")},
+	} {
+		if got := NewReport(findings).Headline(); !strings.HasPrefix(got, want) {
+			t.Errorf("the headline is %q, want %q", got, want)
+		}
+	}
+}

@@ -65,7 +65,8 @@ export function OutageNotice() {
   const health = useContext(ClusterHealth).value;
   const stale = useLeaderless();
   if (health?.status !== "critical") return null;
-  const [summary] = text(health.causes?.[0] ?? health.findings[0]);
+  const cause = health.causes?.find((c) => health.findings[c.explains[0]].severity === "critical");
+  const [summary] = text(cause ?? health.findings[0]);
   return (
     <Notice tone="critical" title={summary}>
       {stale.length > 0 && t("figuresStale", { groups: stale.join(", ") })} <a href={link("")}>{t("whatToDo")}</a>

@@ -90,5 +90,5 @@ export const causesInChinese: typeof findingsInChinese = {
   "certificate_expired": ["{nodes} 的 TLS 证书已过期，因此无法与其建立新连接。", "请用 raftmq config certificate 签发新证书并覆盖原文件，无需重启。"],
   "disks_full": ["{nodes} 的磁盘空间已耗尽，因此在这些节点上发往 {group} 的消息被拒绝。消费者仍可读取。", freeDisk],
   "secrets_differ": ["{nodes} 与其他节点的密钥或证书不匹配，因此新连接无法建立。", "请先为所有节点提供最新的密钥和证书文件并重新加载配置，再重启任何节点。"],
-  "no_nameserver": ["{group} 没有在任何 NameServer 上注册，因此客户端无法发送或消费。", "请启动 namesrv.addrs 中的 NameServer，并检查 Broker 能否连接它们、是否持有它们的密钥。"],
+  "no_nameserver": ["{group} 没有在任何 NameServer 上注册，因此新客户端无法发送或消费，运行中的客户端无法得知 Leader 变更。", "请启动 namesrv.addrs 中的 NameServer，并检查 Broker 能否连接它们、是否持有它们的密钥。"],
 };
