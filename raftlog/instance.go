@@ -119,11 +119,14 @@ func (e *engine) Data(index offset.Index, term offset.Term) ([]byte, error) {
 	if in == nil {
 		return nil, wire.ErrUnavailable
 	}
-	entry, err := in.log.Entry(index)
-	if err == nil && entry.Term != term {
-		err = commitlog.ErrNotFound
+	run, err := in.log.Entries(index, index, 1) // unlike Entry, it evicts what a rebuild has read
+	if err != nil {
+		return nil, err
 	}
-	return entry.Data, err
+	if run[0].Term != term {
+		return nil, commitlog.ErrNotFound
+	}
+	return run[0].Data, nil
 }
 
 // Following implements wire.Raft. A log changes below its end only after its member has learned of a newer term. So if

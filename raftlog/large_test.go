@@ -27,3 +27,17 @@ func TestAFollowerCatchesUpOnLargeEntries(t *testing.T) {
 		c.sameLogs()
 	})
 }
+
+func TestCatchingUpOnLargeEntriesLeavesTheLeadersPageCache(t *testing.T) {
+	bubbleOf(t, func(o *Options) { o.SegmentBytes = 4 << 20 }, func(t *testing.T, c *testCluster) {
+		f, leader := c.followers()[0], c.leader()
+		c.kill(f.name)
+		want := c.sendTexts(strings.Repeat("x", 512<<10), 40)
+		leader.fs.DropCache()
+		f = c.start(f.name)
+		c.until("the follower to catch up", time.Minute, func() bool { return len(f.state.all()) >= len(want) })
+		if got := leader.fs.CacheStats(); got.Read < 10<<20 || got.Cached > got.Read/2 {
+			t.Errorf("the leader's disk has done %+v", got)
+		}
+	})
+}
