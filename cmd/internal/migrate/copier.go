@@ -146,6 +146,7 @@ func (l *copier) pull(ctx context.Context) (client.PullResult, error) {
 		l.floor = l.rewindTo
 		l.rewound = l.rewindTo
 		l.reached = false
+		l.noted = none // the copies may end at the same original as before, but elsewhere in the new queue
 	}
 	l.rewindTo, l.interrupt = none, interrupt
 	is := l.copierState

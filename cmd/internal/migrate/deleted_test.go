@@ -63,5 +63,6 @@ func runInSteps(t *testing.T, from, to *client.Client, topic string) func() {
 		harness.Must(t, err)
 		m.launch(t.Context(), &copiers, brokers)
 		harness.Eventually(t, "the copy", func() bool { return m.reached() && m.report(t.Context()).Left == 0 })
+		harness.Must(t, m.catchUp(t.Context(), brokers))
 	}
 }

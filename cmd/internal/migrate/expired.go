@@ -38,6 +38,16 @@ func (m *Mirror) readStoredOffsets(ctx context.Context, new []broker) *storedOff
 	return &stored
 }
 
+// asStored returns the noted end of the copies, for which a query has returned at. That is higher if direct messages
+// behind the last copy have expired too.
+func (l *copier) asStored(at offset.Queue) offset.Queue {
+	stored, exists := (*l.m.stored.Load())[reading{Group, l.to}]
+	if !exists || l.isPopRetry() || l.isCompacted() {
+		return at
+	}
+	return min(at, stored)
+}
+
 // overrunGroup is the consumer group that has an offset in each new queue in which retention has removed copies before
 // group had read them. Once the group has moved, its own offset no longer shows that.
 func overrunGroup(group string) string { return hashedProgressGroup("overrun@" + group) }
@@ -59,7 +69,7 @@ func (l *copier) hasConsumedExpired(p place, group string, read offset.Queue) bo
 	stored := *l.m.stored.Load()
 	own, hasOffset := stored[reading{group, l.to}]
 	_, wasOverrun := stored[reading{overrunGroup(group), l.to}]
-	if !hasOffset || own < p.floorAt || wasOverrun || p.rewound != none {
+	if !hasOffset || own < p.floorAt || wasOverrun {
 		return false
 	}
 
@@ -74,11 +84,29 @@ func (l *copier) hasConsumedExpired(p place, group string, read offset.Queue) bo
 	return true
 }
 
+// endOfGap returns the end of the messages from read on whose copies have expired while this copier ran, or 0. They are
+// made again at the next start, so the group must not seem to have had them.
+func (l *copier) endOfGap(ctx context.Context, read offset.Queue) (offset.Queue, error) {
+	p := l.state().place
+	if read = max(read, p.first); read < p.floor || read >= p.next || l.isCompacted() {
+		return 0, nil
+	}
+	oldest, err := l.m.to.MinOffset(ctx, l.to)
+	if err != nil || oldest == 0 || (p.rewound == none && oldest <= p.floorAt) {
+		return 0, err
+	}
+	p.rewound = none // so that findFloor looks at the copies
+	if err := l.findFloor(ctx, &p); err != nil || read >= p.floor {
+		return 0, err
+	}
+	return p.floor, nil
+}
+
 // noteShifted brings the offset of shiftedGroup up to date, after c was carried over for group.
 func (l *copier) noteShifted(ctx context.Context, group string, c carried) error {
 	is := l.state()
 	read := max(c.read, is.first)
-	if c.read == none || read > is.next || is.rewound != none || is.rewindTo != none || l.isCompacted() {
+	if c.read == none || read > is.next || read < c.gapEnd || is.rewindTo != none || l.isCompacted() {
 		return nil
 	}
 	shifted := read + is.shift()

@@ -44,7 +44,8 @@ type carried struct {
 	at   offset.Queue // the corresponding offset in the new queue, which the progress group has too
 	next obstacle     // the message at that offset
 
-	restarts int // those of the old queue after which read is known to have been committed
+	restarts int          // those of the old queue after which read is known to have been committed
+	gapEnd   offset.Queue // see endOfGap
 }
 
 // obstacle is what keeps a group's offset in the new queue from advancing.
@@ -137,11 +138,14 @@ func (m *Mirror) carry(ctx context.Context, l *copier, r reading, read offset.Qu
 	}
 
 	// RocketMQ 4 keeps the offsets of a deleted topic. They say nothing about its successor until they change.
-	now := carried{read: read, at: was.at, restarts: l.state().restarts}
+	now := carried{read: read, at: was.at, restarts: l.state().restarts, gapEnd: was.gapEnd}
 	mayBeFormer := was.restarts != now.restarts && (!known || isUnchanged)
 	if read != none {
 		if !known || was.read == none || read < was.read {
 			if now.at, err = l.followReset(ctx, r.group, was.at, read); err != nil {
+				return err
+			}
+			if now.gapEnd, err = l.endOfGap(ctx, read); err != nil {
 				return err
 			}
 		}
@@ -164,8 +168,10 @@ func (m *Mirror) carry(ctx context.Context, l *copier, r reading, read offset.Qu
 // lastCarried returns the offset that was last carried over. A group without an offset in the new queue starts anew,
 // whatever its progress group says.
 func (l *copier) lastCarried(ctx context.Context, group string) (offset.Queue, error) {
-	if existed, err := l.ensureOffset(ctx, group); err != nil || !existed {
+	if existed, err := l.ensureOffset(ctx, group); err != nil {
 		return 0, err
+	} else if !existed {
+		return l.m.to.MinOffset(ctx, l.to)
 	}
 	at, _, err := l.m.to.CommittedOffset(ctx, progressGroup(group), l.to)
 	return at, err

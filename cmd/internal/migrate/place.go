@@ -97,7 +97,7 @@ func (l *copier) locate(ctx context.Context, groups map[string]offset.Queue, not
 	}
 
 	// Without a note in the old cluster, its topic may have been deleted. Only a copy can say where to go on then.
-	p.next, p.copies = noted, at
+	p.next, p.copies = noted, l.asStored(at)
 	if noted == none {
 		p.next = p.first
 	}
@@ -202,7 +202,7 @@ func (l *copier) findLastCopy(ctx context.Context, p *place, end offset.Queue) e
 // findFloor finds the original of the oldest copy.
 func (l *copier) findFloor(ctx context.Context, p *place) error {
 	if p.rewound != none {
-		p.floor = p.rewound
+		p.floor, p.floorAt = p.rewound, p.copies
 		return nil
 	}
 	p.floor, p.floorAt = p.next, p.copies

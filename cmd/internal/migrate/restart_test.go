@@ -126,6 +126,27 @@ func TestExpiredCopies(t *testing.T) {
 		"consumed-among-direct-messages": {
 			before: readAmongDirectMessages(1),
 		},
+		"consumed-before-direct-messages": {
+			before: func(_, new *cluster, topic string) {
+				new.send(topic, "direct", "direct")
+				new.reads("a", topic, 5)
+			},
+		},
+		"consumed-among-and-before-direct-messages": {
+			before: func(old, new *cluster, topic string) {
+				readAmongDirectMessages(1)(old, new, topic)
+				new.send(topic, "direct", "direct")
+				new.reads("a", topic, 7)
+			},
+		},
+		"reset-by-as-much-as-the-last-direct-messages": {
+			before: func(_, new *cluster, topic string) {
+				new.send(topic, "direct")
+				new.reads("a", topic, 4)
+			},
+			after: func(old, _ *cluster, topic string) { old.reads("a", topic, 0) },
+			want:  []string{"1", "2", "3", "4"},
+		},
 		"reset-by-less-than-the-direct-messages": {
 			before: readAmongDirectMessages(3),
 			after:  func(old, _ *cluster, topic string) { old.reads("a", topic, 0) },
@@ -149,6 +170,18 @@ func TestExpiredCopies(t *testing.T) {
 			before: func(_, new *cluster, topic string) { new.reads("a", topic, 3) },
 			after:  func(old, _ *cluster, topic string) { old.reads("a", topic, 0) },
 			want:   []string{"1", "2", "3", "4"},
+		},
+		"consumed-after-another-group-was-added": {
+			before: func(old, new *cluster, topic string) {
+				new.reads("a", topic, 3)
+				new.run("topic trim " + topic + " --to last --yes")
+				old.reads("b", topic, 2)
+				once(old.t, old.Client, new.Client, topic)
+				new.reads("a", topic, 5)
+				once(old.t, old.Client, new.Client, topic)
+				new.has("a", topic)
+				new.reads("b", topic, 5)
+			},
 		},
 		"another-group-is-added": {
 			before: func(_, new *cluster, topic string) { new.reads("a", topic, 3) },
@@ -175,6 +208,9 @@ func TestExpiredCopies(t *testing.T) {
 				t.Errorf("the dry run: %s", r.line())
 			}
 			once(t, old.Client, new.Client, name)
+			if test.want == nil { // a second start depends on what the first has recorded
+				once(t, old.Client, new.Client, name)
+			}
 			new.has("a", name, test.want...)
 		})
 	}
@@ -193,6 +229,46 @@ func TestExpiredCopies(t *testing.T) {
 		old.reads("a", "mixed", 0)
 		once(t, old.Client, new.Client, "mixed")
 		new.has("a", "mixed", "1", "2", "3")
+	})
+
+	// A running copy leaves expired copies to its next start, which must not take them for consumed.
+	for name, group := range map[string]string{"reset-while-the-copy-runs": "a", "added-while-the-copy-runs": "b"} {
+		t.Run(name, func(t *testing.T) {
+			old, new := allOld.in(t), allNew.in(t)
+			old.create(name, "a", "b")
+			old.send(name, "1", "2", "3")
+			old.reads("a", name, 0)
+			look := runInSteps(t, old.Client, new.Client, name)
+			look()
+			old.reads("a", name, 3)
+			look()
+			new.run("topic trim " + name + " --to last --yes")
+			old.reads(group, name, 1)
+			look()
+
+			if r := dryRun(t, old.Client, new.Client, Options{Topics: []string{name}}); r.Left != 2 {
+				t.Errorf("the group would skip two messages: %s", r.line())
+			}
+		})
+	}
+
+	t.Run("consumed after the queue was copied again", func(t *testing.T) {
+		old, new := allOld.in(t), allNew.in(t)
+		old.create("again", "a")
+		old.send("again", "1", "2")
+		old.reads("a", "again", 1)
+		once(t, old.Client, new.Client, "again")
+		old.reads("a", "again", 0)
+		once(t, old.Client, new.Client, "again")
+
+		new.send("again", "direct")
+		old.send("again", "3")
+		once(t, old.Client, new.Client, "again")
+		new.has("a", "again", "2", "1", "2", "direct", "3")
+		new.reads("a", "again", 5)
+		new.run("topic trim again --to last --yes")
+		once(t, old.Client, new.Client, "again")
+		new.has("a", "again")
 	})
 
 	t.Run("the group moves too late", func(t *testing.T) {
