@@ -131,6 +131,25 @@ func TestAnEmptyCacheCountsWhereTheTelemetryStreamIsMissing(t *testing.T) {
 	}
 }
 
+// At first such a Go client looks like one whose member has restarted. The doubt begins when it has had time to open
+// a stream.
+func TestAnEarlyLossCountsOnceTheTelemetryStreamIsOverdue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newDirectClient(t, "GO", "5.1.4")
+		c.receive("first", 0, 0, 10)
+		c.receive("second", 0, 0)
+		c.alive(t.Context(), 7*time.Minute)
+		if got := c.renewedOffsets(); len(got) == 0 {
+			t.Error("nothing was renewed before a receive showed the empty cache again")
+		}
+
+		c.receive("third", 0, 0)
+		if got := c.renewedOffsets(); len(got) > 0 {
+			t.Errorf("renewed %v", got)
+		}
+	})
+}
+
 // The loop that Go has dropped gets a message and ends. The other one has asked just before, and has an empty cache.
 func TestASecondReceiveLoopLooksLikeNoFailure(t *testing.T) {
 	for _, after := range []time.Duration{0, 5 * time.Second, 19 * time.Second, consume.PollMax} {

@@ -126,6 +126,7 @@ func (r *receive) forPush(ctx context.Context, req *pb.ReceiveMessageRequest, le
 		attempt:      req.GetAttemptId(),
 		connection:   session.ConnectionOf(ctx),
 		isForwarded:  hasForwardingHeader(ctx) || s.Telemetry.IsMissingFor(s.traits.reopensIn),
+		lacksStream:  s.Telemetry.IsMissingFor(0),
 		consumer:     s,
 		piecemeal:    s.traits.keepsPartial,
 		brokerGroups: brokerGroups,
