@@ -104,6 +104,7 @@ func TestDueMessagesAreAskedForTogether(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			one(t, withoutTailCache, func(t *testing.T, g *testGroup) {
+				g.members[0].fs.SetReadLatency(500 * time.Microsecond)
 				due := time.Now().Add(time.Minute)
 				g.scatter(count, gap, c.properties)
 				time.Sleep(c.dropAfter)

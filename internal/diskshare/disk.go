@@ -3,6 +3,7 @@ package diskshare
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -32,6 +33,8 @@ const (
 
 // Disk is the account of one disk. The zero value is ready for use.
 type Disk struct {
+	isFast atomic.Bool // latency.isLow
+
 	mu      sync.Mutex
 	latency latency
 	current usage

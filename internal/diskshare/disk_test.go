@@ -177,3 +177,32 @@ func TestReaderThatLeavesTheDiskMostlyIdleIsNeverDelayed(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyReadersOfALocalSSDSkipProbes(t *testing.T) {
+	var disk Disk
+	probes := func() (n int) {
+		for range 100 * readsPerProbe {
+			if disk.WantsProbe() {
+				n++
+			}
+		}
+		return n
+	}
+	const all = 100 * readsPerProbe
+	for _, step := range []struct {
+		name     string
+		latency  time.Duration
+		min, max int
+	}{
+		{"a cloud's disk", 2 * lowLatency, all, all},
+		{"a local SSD", lowLatency / 2, 1, all / 10},
+		{"an SSD that has become slow", 2 * lowLatency, all, all},
+	} {
+		for range latencySamples {
+			disk.Sampled(step.latency)
+		}
+		if got := probes(); got < step.min || got > step.max {
+			t.Errorf("%s: %d of %d readers probe", step.name, got, all)
+		}
+	}
+}

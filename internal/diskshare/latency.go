@@ -1,6 +1,7 @@
 package diskshare
 
 import (
+	"math/rand/v2"
 	"slices"
 	"time"
 )
@@ -14,6 +15,8 @@ const (
 	latencySamplesMin = 4
 	// missesPerSample is how often the latency is measured once there are enough samples.
 	missesPerSample = 32
+	// readsPerProbe is how rarely readers of a local SSD ask whether they will miss.
+	readsPerProbe = 64
 )
 
 // latency has the durations of the last small reads that were timed.
@@ -39,7 +42,13 @@ func (d *Disk) Sampled(took time.Duration) {
 	defer d.mu.Unlock()
 	all := append(d.latency.samples, took)
 	d.latency = latency{samples: all[max(len(all)-latencySamples, 0):]}
+	d.isFast.Store(d.latency.isLow())
 }
+
+// WantsProbe reports whether a reader of a single message should first find out whether the page cache has it. On a
+// local SSD that costs more than it saves, so only enough readers do it to notice a replay, or a disk that has become
+// slow. It takes no lock.
+func (d *Disk) WantsProbe() bool { return !d.isFast.Load() || rand.N(readsPerProbe) == 0 }
 
 // HasCostlyOperations reports whether requests take so long that it pays to read unwanted bytes in order to save some.
 func (d *Disk) HasCostlyOperations() bool {

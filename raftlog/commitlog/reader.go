@@ -57,8 +57,8 @@ func (r *Reader) SubRecord(pos offset.Physical, size uint32, until offset.Physic
 var ErrNotCached = vfs.ErrNotCached
 
 // CachedSubRecord is SubRecord, but returns ErrNotCached instead of asking the disk for this sub-record and its close
-// neighbours alone, so that the caller can call Log.Fetch first. It still waits for what Readers share, for the
-// read-ahead on a local SSD, and on systems that cannot tell what is cached.
+// neighbours alone, so that the caller can call Log.Fetch first. It still waits for what Readers share, for
+// most reads of a local SSD, and on systems that cannot tell what is cached.
 func (r *Reader) CachedSubRecord(pos offset.Physical, size uint32, until offset.Physical) (SubRecord, error) {
 	return r.subRecord(pos, size, until, false)
 }
@@ -134,6 +134,11 @@ func (r *Reader) fill(pos offset.Physical, length uint32, until offset.Physical,
 	call := r.log.calls.begin()
 	defer r.log.calls.end(call)
 	b := r.own[:min(size, f.size)]
+	if !r.ahead && !r.log.disk.WantsProbe() {
+		r.at = pos
+		r.size, _ = f.seg.file.ReadAt(b, f.seg.fileOffset(pos)) // after an error the sub-record is read alone
+		return false
+	}
 	probe := f.seg.file.ReadCached(b, f.seg.fileOffset(pos))
 	if probe == ErrNotCached && !waits && (!r.ahead || r.log.disk.HasCostlyOperations()) {
 		return true
