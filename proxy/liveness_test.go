@@ -54,7 +54,7 @@ func TestRenewalsBehindABalancerWithAConnectionForEachRequest(t *testing.T) {
 		ctx, cancel := context.WithCancel(c.context())
 		req, done := receiveRequest("other"), make(chan error)
 		req.MessageQueue.Id = 1
-		go func() { done <- c.proxy.ReceiveMessage(req, &answerStream{ctx: ctx}) }()
+		go func() { done <- c.ask(req, &answerStream{ctx: ctx}) }()
 		pop := <-c.pops
 		cancel()
 		<-done

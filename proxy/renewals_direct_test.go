@@ -23,6 +23,17 @@ func newDirectClient(t *testing.T, language, version string) *pushClient {
 	return &pushClient{script: newScript(t), language: language, version: version, connection: newConnection().Begin().Begin(), batch: 1024}
 }
 
+// openStream opens a telemetry stream, and returns a function that ends it.
+func (c *pushClient) openStream() (end func()) {
+	ctx, cancel := context.WithCancel(c.context())
+	go func() { _ = session.Of(ctx).ServeTelemetry(silentTelemetry{ctx: ctx}) }()
+	synctest.Wait()
+	return func() {
+		cancel()
+		synctest.Wait()
+	}
+}
+
 // park starts a long poll. It returns the pop and its poll time, and a channel that is closed after the answer.
 func (c *pushClient) park(attempt string) (pop *remoting.Request, poll time.Duration, done chan struct{}) {
 	ctx, cancel := context.WithTimeout(c.context(), javaDeadline)
@@ -32,7 +43,7 @@ func (c *pushClient) park(attempt string) (pop *remoting.Request, poll time.Dura
 	go func() {
 		defer close(done)
 		defer cancel()
-		_ = c.proxy.ReceiveMessage(req, &answerStream{ctx: ctx})
+		_ = c.ask(req, &answerStream{ctx: ctx})
 	}()
 
 	pop = <-c.pops
@@ -72,6 +83,7 @@ func TestAnEmptyCacheMeansNothingOnAnUnbrokenDirectConnection(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newDirectClient(t, "GO", "5.1.4")
 				c.headers = tt.headers
+				defer c.openStream()()
 				c.receive("first", 0, 0, 10)
 				tt.between(c)
 				c.receive("second", 0, 0)
@@ -103,51 +115,87 @@ func (s silentTelemetry) Recv() (*pb.TelemetryCommand, error) {
 func TestAnEmptyCacheCountsWhereTheTelemetryStreamIsMissing(t *testing.T) {
 	for _, tt := range []struct {
 		language, version string
-		age               time.Duration
 		hasStream         bool
-		isRenewed         bool
 	}{
-		{"JAVA", "5.0.7", 0, true, true},
-		{"JAVA", "5.0.7", 0, false, false},
-		{"DOTNET", "5.2.1", time.Minute, false, false},
-		{"GO", "5.1.4", 5 * time.Minute, false, true}, // its member has restarted
-		{"GO", "5.1.4", 7 * time.Minute, false, false},
-		{"GO", "5.1.4", 7 * time.Minute, true, true},
+		{"JAVA", "5.0.7", true},
+		{"JAVA", "5.0.7", false},
+		{"DOTNET", "5.2.1", false},
+		{"GO", "5.1.4", true},
+		{"GO", "5.1.4", false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newDirectClient(t, tt.language, tt.version)
-			ctx := c.context()
 			if tt.hasStream {
-				go func() { _ = session.Of(ctx).ServeTelemetry(silentTelemetry{ctx: ctx}) }()
+				defer c.openStream()()
 			}
-			c.alive(t.Context(), tt.age)
 
 			c.receive("first", 0, 0, 10)
 			c.receive("second", 0, 0)
-			if got := c.renewedOffsets(); (len(got) > 0) != tt.isRenewed {
+			if got := c.renewedOffsets(); (len(got) > 0) != tt.hasStream {
 				t.Errorf("%+v: renewed %v", tt, got)
 			}
 		})
 	}
 }
 
-// At first such a Go client looks like one whose member has restarted. The doubt begins when it has had time to open
-// a stream.
-func TestAnEarlyLossCountsOnceTheTelemetryStreamIsOverdue(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newDirectClient(t, "GO", "5.1.4")
-		c.receive("first", 0, 0, 10)
-		c.receive("second", 0, 0)
-		c.alive(t.Context(), 7*time.Minute)
-		if got := c.renewedOffsets(); len(got) == 0 {
-			t.Error("nothing was renewed before a receive showed the empty cache again")
-		}
+// isSentBack makes a receive, and reports whether it has succeeded without a pop. That ends a loop that Go has dropped.
+func (c *pushClient) isSentBack() bool {
+	ctx, cancel := context.WithTimeout(c.context(), javaDeadline)
+	defer cancel()
+	done := make(chan error)
+	go func() { done <- c.proxy.ReceiveMessage(receiveRequest("any"), &answerStream{ctx: ctx}) }()
+	select {
+	case pop := <-c.pops:
+		pop.ReplyCode(protocol.PollingTimeout, "")
+		<-done
+		return false
+	case err := <-done:
+		return err == nil
+	}
+}
 
-		c.receive("third", 0, 0)
-		if got := c.renewedOffsets(); len(got) > 0 {
-			t.Errorf("renewed %v", got)
-		}
-	})
+func TestAReceiveThatMayBeOfADroppedLoopGetsNoMessage(t *testing.T) {
+	for _, tt := range []struct {
+		name     string
+		language string
+		before   func(*pushClient)
+		want     bool
+	}{
+		{"the member has restarted", "GO", func(*pushClient) {}, true},
+		{"the client has started", "GO", func(c *pushClient) { c.openStream() }, false},
+		{"a receive has been answered", "GO", func(c *pushClient) { c.idle() }, false},
+		{"a receive has got a message", "GO", func(c *pushClient) { c.receive("first", 0, 0, 10) }, false},
+		{"only one for another queue has been answered", "GO", func(c *pushClient) { c.receive("first", 1, 0) }, true},
+		{"the new loop has come first", "GO", func(c *pushClient) { c.park("new") }, true},
+		{"the telemetry stream has ended", "GO", func(c *pushClient) {
+			end := c.openStream()
+			c.idle()
+			end()
+		}, true},
+		{"a receive has been cancelled", "GO", func(c *pushClient) {
+			c.idle()
+			ctx, cancel := context.WithCancel(c.context())
+			go func() { _ = c.proxy.ReceiveMessage(receiveRequest("broken"), &answerStream{ctx: ctx}) }()
+			<-c.pops
+			cancel()
+			synctest.Wait()
+		}, true},
+		{"Java ends its dropped loops itself", "JAVA", func(*pushClient) {}, false},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newDirectClient(t, tt.language, "5.1.4")
+				tt.before(c)
+				if got := c.isSentBack(); got != tt.want {
+					t.Errorf("sent back: %v", got)
+				}
+				if c.isSentBack() {
+					t.Error("the next receive was sent back")
+				}
+				pass(javaDeadline)
+			})
+		})
+	}
 }
 
 // The loop that Go has dropped gets a message and ends. The other one has asked just before, and has an empty cache.
@@ -156,6 +204,7 @@ func TestASecondReceiveLoopLooksLikeNoFailure(t *testing.T) {
 		t.Run(fmt.Sprint(after), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newDirectClient(t, "GO", "5.1.4")
+				defer c.openStream()()
 				dropped, _, droppedDone := c.park("dropped")
 				pass(after)
 				other, poll, otherDone := c.park("other")

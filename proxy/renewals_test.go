@@ -38,7 +38,7 @@ func (c *pushClient) receive(attempt string, queue int32, breaks int, offsets ..
 	defer cancel()
 	req, a, done := receiveRequest(attempt), &answerStream{ctx: ctx, breaks: breaks}, make(chan error)
 	req.MessageQueue.Id, req.BatchSize = queue, cmp.Or(c.batch, req.BatchSize)
-	go func() { done <- c.proxy.ReceiveMessage(req, a) }()
+	go func() { done <- c.ask(req, a) }()
 	if r := <-c.pops; len(offsets) > 0 {
 		c.give(r, offsets...)
 	} else {
@@ -51,6 +51,16 @@ func (c *pushClient) receive(attempt string, queue int32, breaks int, offsets ..
 		}
 	}
 	return handles
+}
+
+// ask makes a receive, and like a stock client one more if that has succeeded without a message.
+func (s *script) ask(req *pb.ReceiveMessageRequest, a *answerStream) error {
+	err := s.proxy.ReceiveMessage(req, a)
+	if err != nil || len(a.got) == 0 || slices.ContainsFunc(a.got, func(r *pb.ReceiveMessageResponse) bool { return r.GetMessage() != nil }) {
+		return err
+	}
+	a.got = nil
+	return s.proxy.ReceiveMessage(req, a)
 }
 
 func (c *pushClient) ack(handle string) {

@@ -207,7 +207,7 @@ func TestAnUnansweredPopFailsOnlyTheReceivesThatWillBeRepeated(t *testing.T) {
 			req := receiveRequest("attempt")
 			req.MessageQueue.Id = tt.queue
 
-			err := s.proxy.ReceiveMessage(req, &answerStream{ctx: s.clientWith(ctx, headers...)})
+			err := s.ask(req, &answerStream{ctx: s.clientWith(ctx, headers...)})
 			if code := convert.CodeOf(err); code != tt.want {
 				t.Errorf("%+v gets %v", tt, code)
 			}

@@ -19,6 +19,19 @@ type assignment struct {
 	queue         int32
 }
 
+// assignmentSetMax bounds an assignmentSet. Beyond it, all assignments are forgotten.
+const assignmentSetMax = 4096
+
+// assignmentSet is a bounded set of assignments. The zero value is ready.
+type assignmentSet map[assignment]bool
+
+func (s *assignmentSet) add(a assignment) {
+	if *s == nil || len(*s) >= assignmentSetMax {
+		*s = assignmentSet{}
+	}
+	(*s)[a] = true
+}
+
 // assignments is what the receives of a push consumer have shown of its assignments, which another proxy or an earlier
 // release may have made. The zero value is ready.
 type assignments struct {

@@ -20,6 +20,10 @@ import (
 // errNoMessage answers a receive that has found no message. Clients then ask again.
 var errNoMessage = convert.Refuse(pb.Code_MESSAGE_NOT_FOUND, "no new message")
 
+// errAskAgain makes a receive succeed without a message. Clients ask again at once, unless they have dropped the
+// assignment.
+var errAskAgain = errors.New("ask again")
+
 // ElementMax is gRPC's default limit for one element of a stream, which the clients for C#, Node and Rust keep. They
 // fail the whole receive on a larger one. Such a message is therefore sent alone, and each failure counts as a
 // delivery: it reaches a client that can read it, or becomes a dead letter.
@@ -51,6 +55,9 @@ func (p *Service) ReceiveMessage(req *pb.ReceiveMessageRequest, stream pb.Messag
 		defer s.Registration.AddSubscription(stream.Context(), &pb.SubscriptionEntry{Topic: r.topic, Expression: req.FilterExpression})
 	}
 	switch {
+	case errors.Is(err, errAskAgain):
+		_, err = writeMessages(stream, nil)
+		return err
 	case errors.Is(err, context.DeadlineExceeded) && r.failsIfUnanswered():
 		return convert.Refuse(pb.Code_PROXY_TIMEOUT, "broker group %s has not answered in time", r.broker)
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, errNoMessage), err == nil && len(messages) == 0:

@@ -166,7 +166,7 @@ func (g *registration) AddTopic(ctx context.Context, topic string) {
 
 // heartbeat returns the heartbeat for the client and the topics whose brokers must receive it.
 func (g *registration) heartbeat() (data protocol.HeartbeatData, topics []string) {
-	reachable := g.session.Telemetry.isOpen()
+	reachable := g.session.Telemetry.IsOpen()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	data.ClientID = g.session.ID
@@ -238,7 +238,7 @@ func (g *registration) unregisterProducers() {
 	for _, topic := range topics {
 		g.unregister(ctx, []string{topic}, &protocol.UnregisterClientHeader{ClientID: g.session.ID, ProducerGroup: topic})
 	}
-	if g.session.Telemetry.isOpen() { // the client has reconnected, and its heartbeat may have arrived before these requests
+	if g.session.Telemetry.IsOpen() { // the client has reconnected, and its heartbeat may have arrived before these requests
 		g.Register(context.Background())
 	}
 }

@@ -26,7 +26,6 @@ type telemetryRelay struct {
 
 	mu      sync.Mutex
 	streams []*telemetryStream // the newest last
-	ended   time.Time          // when a stream last ended
 }
 
 // telemetryStream is the only channel on which the server can send a request to a client.
@@ -212,7 +211,7 @@ func settingsCommand(settings *pb.Settings) *pb.TelemetryCommand {
 // themselves, and ask again only after minutes.
 func (t *telemetryRelay) hasOldLimit() bool {
 	told := t.producing.Load()
-	return told != nil && int(told.GetPublishing().MaxBodySize) != t.session.table.options.MessageBytesMax() && t.isOpen()
+	return told != nil && int(told.GetPublishing().MaxBodySize) != t.session.table.options.MessageBytesMax() && t.IsOpen()
 }
 
 // tellLimit sends a producer its settings again.
@@ -256,18 +255,11 @@ func (t *telemetryRelay) add(l *telemetryStream) {
 	t.streams = append(t.streams, l)
 }
 
-// isOpen reports whether the client has a stream.
-func (t *telemetryRelay) isOpen() bool {
+// IsOpen reports whether the client has a stream at this proxy.
+func (t *telemetryRelay) IsOpen() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return len(t.streams) > 0
-}
-
-// IsMissingFor reports whether the client has no stream at this proxy, and has had none for d or more of its session.
-func (t *telemetryRelay) IsMissingFor(d time.Duration) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return len(t.streams) == 0 && time.Since(t.session.came) >= d && time.Since(t.ended) >= d
 }
 
 // remove unregisters a stream, and reports whether it was the last one.
@@ -275,7 +267,6 @@ func (t *telemetryRelay) remove(l *telemetryStream) (last bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.streams = slices.DeleteFunc(t.streams, func(other *telemetryStream) bool { return other == l })
-	t.ended = time.Now()
 	return len(t.streams) == 0
 }
 
@@ -289,7 +280,7 @@ func (t *telemetryRelay) send(broker string, c *pb.TelemetryCommand) bool {
 func (t *telemetryRelay) SendWaiting(ctx context.Context, broker string, c *pb.TelemetryCommand) (sent bool) {
 	_ = wait.Until(ctx, func() bool {
 		sent = t.send(broker, c)
-		return sent || !t.isOpen()
+		return sent || !t.IsOpen()
 	})
 	return sent
 }
