@@ -26,6 +26,7 @@ table() {
     measure "$setups" "$FAILOVER_EPOCH"
     return
   fi
+  "$root/scripts/measure/require-idle.sh"
   local setup epoch=$EPOCHSECONDS goals=false
   for setup in ${setups//,/ }; do
     while [ "$(jobs -pr | wc -l)" -ge "$(nproc)" ]; do sleep 1; done # with less than a core each, they hold needless elections

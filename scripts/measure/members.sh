@@ -1,6 +1,8 @@
 # What the scripts share that measure a three-node group of this machine. They set $port, its first port, and get $work, a directory of their own; $raftmq, the
-# program that they build; and $dir, where the group lies. All of it is gone when the script ends.
+# program that they build; and $dir, where the group lies. All of it is gone when the script ends. A busy machine is refused.
 # shellcheck shell=bash disable=SC2154
+
+scripts/measure/require-idle.sh
 
 work=$(mktemp -d)
 raftmq=$work/raftmq dir=$work/dev

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -37,6 +38,15 @@ func (j *javaClient) start() error {
 	}
 	j.cmd, j.in, j.answers = cmd, in, bufio.NewScanner(out)
 	return nil
+}
+
+// suspend stops the JVM until resume is called, so that its compilers and timers use no CPU.
+func (j *javaClient) suspend() (resume func()) {
+	if j.cmd == nil {
+		return func() {}
+	}
+	j.cmd.Process.Signal(syscall.SIGSTOP)
+	return func() { j.cmd.Process.Signal(syscall.SIGCONT) }
 }
 
 // ask executes a command that should take about the planned time.

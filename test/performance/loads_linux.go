@@ -65,10 +65,10 @@ func (r *runner) stockSends(s *system, d time.Duration, protocol, address string
 			return err
 		}
 		x, err := r.sampleSends(s, threads, d, template)
-		if err != nil {
-			return err
+		if err == nil {
+			r.record(s, x)
 		}
-		return r.record(s, x)
+		return err
 	})
 }
 
@@ -96,13 +96,27 @@ func (r *runner) sustained(s *system, d time.Duration) error {
 	return r.stockSends(s, remotingLength*d, "sustained", s.nameServer, []int{e2eThreads}, sample{Section: sustainedSection})
 }
 
-func (r *runner) grpc(s *system, d time.Duration) error {
-	return r.stockSends(s, d, "grpc", s.grpc, threadCounts, sample{Section: grpcSection})
-}
-
-// grpcEndToEnd runs a producer and a push consumer.
+// grpcEndToEnd runs a producer and a push consumer, which its first call warms up. It must be the last load of a turn,
+// because it stops raftmq: the consumer would otherwise wait for its long polls when it is closed.
 func (r *runner) grpcEndToEnd(s *system, d time.Duration) error {
-	return r.stockSends(s, 2*d, "e2e", s.grpc, []int{e2eThreads}, sample{Section: grpcE2ESection})
+	return r.withProducer("e2e", s.grpc, []int{e2eThreads}, func(threads int) error {
+		warmUp := d
+		if !r.isGRPCWarm {
+			warmUp, r.isGRPCWarm = r.warmUp/3, true
+		}
+		if _, _, _, err := r.java.send(threads, warmUp); err != nil {
+			return err
+		}
+		x, err := r.sampleSends(s, threads, 2*d, sample{Section: grpcE2ESection})
+		if err != nil {
+			return err
+		}
+		r.record(s, x)
+		if s.warmUp == nil {
+			s.stop()
+		}
+		return nil
+	})
 }
 
 func (r *runner) delayed(s *system, d time.Duration) (err error) {
@@ -129,22 +143,8 @@ func (r *runner) steady(s *system, d time.Duration) error {
 	if err != nil {
 		return err
 	}
-	return r.record(s, sampleOf(run.Streams[0], sendLatencySection, steadyRate), sampleOf(run.Streams[1], latencySection, steadyRate))
-}
-
-// curve raises the offered load until the system falls behind.
-func (r *runner) curve(s *system, d time.Duration) error {
-	points, err := bench.MeasureCurve(offeredRates, func(rate float64) (*bench.Run, error) {
-		run, err := r.bench(s, d, "e2e", "--rate", fmt.Sprint(rate), "--step", (d / 6).String())
-		if err != nil && strings.Contains(err.Error(), "nothing was measured") { // every send was refused or came too late
-			return &bench.Run{Streams: []bench.Stream{{}}}, nil
-		}
-		return run, err
-	})
-	for _, p := range points {
-		err = errors.Join(err, r.record(s, sample{Section: curveSection, Level: int(p.Rate), P99: float64(p.P99) / 1000, Overloaded: p.Overloaded}))
-	}
-	return err
+	r.record(s, sampleOf(run.Streams[0], sendLatencySection, steadyRate), sampleOf(run.Streams[1], latencySection, steadyRate))
+	return nil
 }
 
 func (r *runner) pop(s *system, d time.Duration) error {
@@ -153,36 +153,6 @@ func (r *runner) pop(s *system, d time.Duration) error {
 	if err != nil {
 		return err
 	}
-	return r.record(s, sampleOf(run.Streams[1], popSection, popsInFlight), sampleOf(run.Streams[2], ackSection, popsInFlight))
-}
-
-func (r *runner) generator(s *system, d time.Duration) error {
-	for _, n := range sendsInFlight {
-		run, err := r.bench(s, d, "produce", "-w", strconv.Itoa(n))
-		if err != nil {
-			return err
-		}
-		if err := r.record(s, sampleOf(run.Streams[0], generatorSection, n)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// publish is the counterpart of generator for JetStream.
-func (r *runner) publish(s *system, d time.Duration) error {
-	for _, n := range sendsInFlight {
-		out, err := output("", 2*d, "publish", jetStreamServers, "1KiB", strconv.Itoa(n), (d / 3).String(), d.String())
-		if err != nil {
-			return err
-		}
-		var size, inFlight, rate, p50, p99 float64
-		if _, err := fmt.Sscan(string(out), &size, &inFlight, &rate, &p50, &p99); err != nil {
-			return err
-		}
-		if err := r.record(s, sample{Section: generatorSection, Level: n, Rate: rate, P99: p99 / 1000}); err != nil {
-			return err
-		}
-	}
+	r.record(s, sampleOf(run.Streams[1], popSection, popsInFlight), sampleOf(run.Streams[2], ackSection, popsInFlight))
 	return nil
 }

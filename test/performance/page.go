@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -15,19 +16,17 @@ import (
 	"github.com/raftmq/raftmq/bench"
 )
 
-const (
-	chartFile   = "pictures/latency.svg"
-	notMeasured = "Not measured.\n"
-)
+const notMeasured = "Not measured.\n"
 
 func rate(x sample) float64 { return x.Rate }
 func p99(x sample) float64  { return x.P99 }
 func cpu(x sample) float64  { return x.CPU }
 
-func busiestCPU(x sample) float64 { return x.BusiestCPU }
-func diskWrites(x sample) float64 { return x.DiskWrites }
+// compared are the systems of the page and of the READMEs.
+var compared = []string{raftmq, rocketMQSync, rocketMQAsync}
 
 var (
+	sendCPU       = figure{title: "CPU of all servers per send with 128 threads, µs", section: remotingSection, level: 128, value: cpu}
 	steadyLatency = figure{title: "End-to-end p99 at 1,000 msg/s, ms", section: latencySection, level: steadyRate, value: p99}
 	sendLatency   = figure{title: "Send p99 at 1,000 msg/s, ms", section: sendLatencySection, level: steadyRate, value: p99}
 	pops          = figure{title: "`raftmq bench receive`, popped msg/s", section: popSection, level: popsInFlight, value: rate}
@@ -38,40 +37,35 @@ var (
 		{title: "CPU of all servers per message, µs", section: sustainedSection, level: e2eThreads, value: cpu},
 	}
 	grpcE2EFigures = []figure{
-		{title: "Java producer and push consumer, msg/s", section: grpcE2ESection, level: e2eThreads, value: rate},
-		{title: "Java producer and push consumer, CPU per message, µs", section: grpcE2ESection, level: e2eThreads, value: cpu},
-	}
-	sendCosts = []figure{
-		{title: "CPU of all servers, µs", section: remotingSection, level: slices.Max(threadCounts), value: cpu},
-		{title: "CPU of the busiest process, µs", section: remotingSection, level: slices.Max(threadCounts), value: busiestCPU},
-		{title: "Disk writes a second", section: remotingSection, level: slices.Max(threadCounts), value: diskWrites},
+		{title: "Sent and consumed, msg/s", section: grpcE2ESection, level: e2eThreads, value: rate},
+		{title: "CPU of all servers per message, µs", section: grpcE2ESection, level: e2eThreads, value: cpu},
 	}
 	mixedFigures = []figure{
 		{title: "CPU, cores", section: mixedSection, value: func(x sample) float64 { return x.Cores }},
 		{title: "Memory, MiB", section: mixedSection, value: func(x sample) float64 { return x.Memory }},
-		{title: "Disk writes a second", section: mixedSection, value: diskWrites},
+		{title: "Disk writes a second", section: mixedSection, value: func(x sample) float64 { return x.DiskWrites }},
 		{title: "End-to-end p99, ms", section: mixedSection, value: p99},
 	}
 )
 
-// render writes the page and the chart, and prints the comparison with the baseline and RocketMQ.
-func render(o *options, out io.Writer) error {
-	file, err := os.Open(o.resultsFile())
+// render prints the comparison with the baseline and RocketMQ. Unless docs is empty or the machine may have been busy,
+// it also copies the results file to that directory, and writes the tables of the page and of the READMEs.
+func render(file, docs string, out io.Writer) error {
+	text, err := os.ReadFile(file)
 	if err != nil {
 		return err
 	}
-	defer file.Close()
-	r, err := readResults(file)
+	r, err := readResults(bytes.NewReader(text))
 	if err != nil {
-		return fmt.Errorf("%s: %w", file.Name(), err)
+		return fmt.Errorf("%s: %w", file, err)
 	}
 	fmt.Fprint(out, r.comparison())
 
-	if o.isSustained {
-		err = writePage(o.docs, r.sustainedBlocks())
-	} else {
-		chartPath := filepath.Join(o.docs, chartFile)
-		err = errors.Join(writePage(o.docs, r.blocks()), os.MkdirAll(filepath.Dir(chartPath), 0o755), os.WriteFile(chartPath, r.chart(), 0o644))
+	if r.Unchecked {
+		fmt.Fprintln(out, "\nThe machine may have been busy (-allow-busy), so the docs are unchanged.")
+	} else if docs != "" {
+		err = errors.Join(os.WriteFile(filepath.Join(docs, resultsFile), text, 0o644),
+			writePage(filepath.Join(docs, "performance.md"), r.blocks()), r.writeReadmes(filepath.Join(docs, "..")))
 	}
 	for _, x := range r.samples {
 		if x.Section == failureSection {
@@ -81,9 +75,8 @@ func render(o *options, out io.Writer) error {
 	return err
 }
 
-// writePage puts blocks into the page in the directory docs.
-func writePage(docs string, blocks map[string]string) error {
-	name := filepath.Join(docs, "performance.md")
+// writePage puts blocks into a file.
+func writePage(name string, blocks map[string]string) error {
 	old, err := os.ReadFile(name)
 	if err != nil {
 		return err
@@ -110,40 +103,16 @@ func fill(page string, blocks map[string]string) (string, error) {
 }
 
 func (r *results) blocks() map[string]string {
-	var generator []figure
-	for _, n := range sendsInFlight {
-		generator = append(generator, figure{title: thousands(n) + " in flight", section: generatorSection, level: n, value: rate})
-	}
 	roundTrip := figure{section: delaySection, level: 1, value: func(x sample) float64 { return x.RoundTrip }}
-	everyMode := []string{raftmq, rocketMQSync, rocketMQAsync, rocketMQSingle}
-	withoutAsync := []string{raftmq, rocketMQSync, rocketMQSingle}
 	return map[string]string{
-		"setting": fmt.Sprintf("Unless noted, the figures are those of %s, on %s. The peers are %s. The comparisons come from one run of `scripts/measure/performance.sh %s`.\n",
-			r.Version, r.Machine, r.Peers, r.Flags),
-		"remoting":   r.table(threadRates(remotingSection), everyMode...),
-		"send-costs": r.table(sendCosts, everyMode...),
-		"delay": r.table(threadRates(delaySection), withoutAsync...) +
-			fmt.Sprintf("\nAn idle round trip took %s ms.\n", r.cell(raftmq, roundTrip)),
-		"grpc":      r.list(raftmq, grpcFigures()),
-		"generator": r.table(generator, raftmq, raftmqOneGroup, rocketMQSync, jetStreamSync, raftmqAsync, jetStream),
-		"mixed":     r.table(mixedFigures, withoutAsync...),
-		"latency": r.table([]figure{sendLatency, steadyLatency}, withoutAsync...) +
-			fmt.Sprintf("\n![p99 latency against offered load](%s)\n", chartFile),
+		"setting": fmt.Sprintf("The comparisons are of %s and %s, on %s. They come from one run of `scripts/measure/performance.sh %s`.\n",
+			r.Version, r.Peers, r.Machine, r.Flags),
+		"remoting": r.table(append(threadRates(remotingSection), sendCPU), compared...),
+		"delay":    r.table(threadRates(delaySection), compared...) + fmt.Sprintf("\nAn idle round trip took %s ms.\n", r.cell(raftmq, roundTrip)),
+		"sustained": r.table(append(slices.Clone(sustainedFigures), steadyLatency), compared...) +
+			fmt.Sprintf("\nWith the Java client for gRPC, raftmq sends and delivers %s messages per second.\n", r.cell(raftmq, grpcE2EFigures[0])),
+		"mixed": r.table(mixedFigures, compared...),
 	}
-}
-
-func (r *results) sustainedBlocks() map[string]string {
-	table := r.table(sustainedFigures, raftmq)
-	method := fmt.Sprintf("This table is of %s, on %s: `scripts/measure/performance.sh %s`.", r.Version, r.Machine, r.Flags)
-	return map[string]string{"sustained": table + "\n" + method + "\n"}
-}
-
-func grpcFigures() (figures []figure) {
-	for _, f := range threadRates(grpcSection) {
-		f.title = "Java producer with " + f.title + ", msg/s"
-		figures = append(figures, f)
-	}
-	return slices.Concat(figures, grpcE2EFigures, []figure{pops, acks})
 }
 
 func threadRates(section string) (figures []figure) {
@@ -178,21 +147,16 @@ func (r *results) table(figures []figure, systems ...string) string {
 	return markdownTable(titles, rows)
 }
 
-// list has a row for each figure of one system.
-func (r *results) list(system string, figures []figure) string {
-	rows := ""
-	for _, f := range figures {
-		rows += row(f.title, r.cell(system, f))
-	}
-	return markdownTable([]string{"Load", system + " (" + r.rounds(system, figures...) + " rounds)"}, rows)
-}
-
 // comparison sets raftmq beside the baseline and replicated RocketMQ, or for gRPC a single one.
 func (r *results) comparison() string {
 	var rates, costs []figure
 	for _, f := range threadRates(remotingSection) {
 		costs = append(costs, figure{title: f.title + ", server CPU per message, µs", section: f.section, level: f.level, value: cpu})
 		f.title += ", msg/s"
+		rates = append(rates, f)
+	}
+	for _, f := range threadRates(delaySection) {
+		f.title += " with 1 ms of delay, msg/s"
 		rates = append(rates, f)
 	}
 	rows := ""

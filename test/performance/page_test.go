@@ -1,11 +1,13 @@
 package main
 
 import (
-	"bytes"
-	"encoding/xml"
+	"encoding/json"
+	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -17,9 +19,6 @@ const interrupted = `{"version":"raftmq"}
 {"round":3,"system":"raftmq","section":"remoting","level":1,"messages_per_second":2000}
 {"round":3,"system":"RocketMQ, replicated","section":"remoting","level":1,"messages_per_second":4000,"failed_share":0.5}
 {"round":3,"system":"RocketMQ, replicated","section":"remoting","level":16,"messages_per_second":5000,"compiling_share":0.5}
-{"round":4,"system":"raftmq","section":"curve","level":500,"p99_ms":3}
-{"round":4,"system":"raftmq","section":"curve","level":2000,"p99_ms":4}
-{"round":5,"system":"raftmq","section":"curve","level":2000,"overloaded":true}
 {"round":5,"sys`
 
 func TestInterruptedRunIsRendered(t *testing.T) {
@@ -46,34 +45,70 @@ func TestInterruptedRunIsRendered(t *testing.T) {
 	if got := r.comparison(); !strings.Contains(got, "| – | 0.50 | 3, 0, 1 |") {
 		t.Errorf("the ratio is not that of the only common round:\n%s", got)
 	}
-	if svg := r.chart(); xml.Unmarshal(svg, new(struct{})) != nil || bytes.Count(svg, []byte("<circle")) != 1 {
-		t.Errorf("want well-formed SVG, with a point only before the overload:\n%s", svg)
+}
+
+// completeRun returns a results file in which each figure of the READMEs is 1,230.
+func completeRun(head setting) string {
+	var text strings.Builder
+	lines := json.NewEncoder(&text)
+	lines.Encode(head)
+	for _, system := range compared {
+		for _, h := range headlines {
+			lines.Encode(sample{System: system, Section: h.section, Level: h.level, Rate: 1234, P99: 1234})
+		}
+	}
+	return text.String()
+}
+
+func TestWhatARunWrites(t *testing.T) {
+	const page, results = "docs/performance.md", "docs/" + resultsFile
+	files := []string{page, results, "README.md", "README.zh-CN.md"}
+	head := setting{Version: "raftmq 9.9.9 (commit 0)"}
+	for _, tt := range []struct {
+		name, results, wantError string
+		wantChanged              []string
+	}{
+		{"a complete run writes all tables", completeRun(head), "", files},
+		{"a run with -allow-busy writes nothing", completeRun(setting{Unchecked: true}), "", nil},
+		{"the READMEs get no empty cell", interrupted, "the READMEs are unchanged", []string{page, results}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			root := t.TempDir()
+			for _, name := range files {
+				write(t, filepath.Join(root, name), read(t, filepath.Join("../..", name)))
+			}
+			write(t, filepath.Join(root, "run"), tt.results)
+
+			err := render(filepath.Join(root, "run"), filepath.Join(root, "docs"), io.Discard)
+			if (err == nil) != (tt.wantError == "") || !strings.Contains(fmt.Sprint(err), tt.wantError) {
+				t.Errorf("got the error %v, want %q", err, tt.wantError)
+			}
+			for _, name := range files {
+				text := read(t, filepath.Join(root, name))
+				changed := text != read(t, filepath.Join("../..", name))
+				if changed != slices.Contains(tt.wantChanged, name) {
+					t.Errorf("%s: changed is %v", name, changed)
+				}
+				if changed && strings.HasPrefix(name, "README") && strings.Count(text, "| 1,230 | 1,230 | 1,230 |") != len(headlines) {
+					t.Errorf("%s lacks figures:\n%s", name, text)
+				}
+			}
+		})
 	}
 }
 
-func TestSustainedRunWritesOnlyItsTable(t *testing.T) {
-	const otherBlock = "<!--remoting-->kept<!--/remoting-->"
-	o := &options{docs: t.TempDir(), isSustained: true}
-	pageFile := filepath.Join(o.docs, "performance.md")
-	for name, text := range map[string]string{
-		pageFile:        otherBlock + "<!--sustained--><!--/sustained-->",
-		o.resultsFile(): `{} {"system":"raftmq","section":"sustained","level":128,"messages_per_second":9000,"server_cpu_us":90}`,
-	} {
-		if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-
-	if err := render(o, io.Discard); err != nil {
+func read(t *testing.T, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(name)
+	if err != nil {
 		t.Fatal(err)
 	}
-	page, _ := os.ReadFile(pageFile)
-	for _, want := range []string{otherBlock, "| raftmq (1) | 9,000 | 90.0 |"} {
-		if !strings.Contains(string(page), want) {
-			t.Errorf("the page lacks %q:\n%s", want, page)
-		}
-	}
-	if _, err := os.Stat(filepath.Join(o.docs, chartFile)); err == nil {
-		t.Error("the chart was replaced")
+	return string(text)
+}
+
+func write(t *testing.T, name, text string) {
+	t.Helper()
+	if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, []byte(text), 0o755)); err != nil {
+		t.Fatal(err)
 	}
 }

@@ -2,11 +2,11 @@ package main
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"log"
 	"os"
+	"path/filepath"
 	"regexp"
 	"runtime"
 	"strings"
@@ -26,6 +26,9 @@ type runner struct {
 	startDelayLine func() error
 	results        *json.Encoder
 	round          int
+	checkIdle      func(time.Duration) error // see requireIdle
+	isGRPCWarm     bool
+	taken          []sample // in the current turn
 }
 
 // turn is what one system does in a round.
@@ -40,48 +43,31 @@ func newTurn(s *system, loads ...load) *turn {
 	return &turn{system: s, loads: loads, loadFailures: make([]int, len(loads))}
 }
 
-// plan returns the three parts of a run. Each ends before the next begins, so a time limit cuts the later ones. Each
-// begins with RocketMQ, whose warm-up is also that of the Java client. The mixed workload is last, because RocketMQ
-// keeps its topics.
+// plan returns the three parts of a run. Each ends before the next begins, so a time limit cuts the later ones. The
+// first begins with RocketMQ, whose warm-up is also that of the Java client. The mixed workload is last, because
+// RocketMQ keeps its topics.
 func (r *runner) plan() (first, second, mixed []*turn) {
-	ours := r.raftmqSystem(raftmq, r.raftmq, 3)
-	single := r.rocketMQSystem(rocketMQSingle, "single.sh", 22000, r.warmUp)
-	replicated := r.rocketMQSystem(rocketMQSync, "replicated.sh", 22100, r.warmUp*4/3, "SYNC_FLUSH")
-	unflushed := r.rocketMQSystem(rocketMQAsync, "replicated.sh", 22400, r.warmUp*4/3, "ASYNC_FLUSH")
-	first = []*turn{newTurn(single, r.steady, r.remoting), newTurn(unflushed, r.remoting), newTurn(replicated, r.steady, r.remoting),
-		newTurn(ours, r.steady, r.remoting, r.pop)}
-	mixed = []*turn{newTurn(single, r.mixed), newTurn(replicated, r.mixed), newTurn(ours, r.mixed)}
+	replicated := r.rocketMQSystem(rocketMQSync, "replicated.sh", 22100, "SYNC_FLUSH")
+	unflushed := r.rocketMQSystem(rocketMQAsync, "replicated.sh", 22400, "ASYNC_FLUSH")
+	for _, s := range []*system{unflushed, replicated} {
+		first = append(first, newTurn(s, r.steady, r.sustained, r.remoting))
+		second = append(second, newTurn(s, r.delayed))
+	}
+	mixed = append(mixed, newTurn(replicated, r.mixed))
 	if r.withProxy {
-		second = append(second, newTurn(r.proxySystem(single, 22200), r.grpc, r.grpcEndToEnd))
+		second = append(second, newTurn(r.proxySystem(r.rocketMQSystem(rocketMQSingle, "single.sh", 22000), 22200), r.grpcEndToEnd))
 	}
-	if r.baseline != "" {
-		other := r.raftmqSystem(baseline, r.baseline, 3)
-		first = append(first, newTurn(other, r.steady, r.remoting, r.pop))
-		second = append(second, newTurn(other, r.grpc, r.grpcEndToEnd))
-		mixed = append(mixed, newTurn(other, r.mixed))
-	}
-	return first, append(second,
-		newTurn(single, r.delayed, r.curve),
-		newTurn(replicated, r.delayed, r.generator, r.curve),
-		newTurn(ours, r.grpc, r.grpcEndToEnd, r.delayed, r.generator, r.curve),
-		newTurn(r.raftmqSystem(raftmqOneGroup, r.raftmq, 1), r.generator),
-		newTurn(jetStreamSystem(jetStreamSync, "always"), r.publish),
-		newTurn(r.raftmqSystem(raftmqAsync, r.raftmq, 3), r.generator),
-		newTurn(jetStreamSystem(jetStream, "2m"), r.publish),
-	), mixed
-}
 
-// sustainedPlan returns the turns of a run with -sustained. The first one also warms up the Java clients.
-func (r *runner) sustainedPlan() []*turn {
-	ours := r.raftmqSystem(raftmq, r.raftmq, 3)
-	warmOnce := sync.OnceValue(func() error { return r.warmProducer(ours, "sustained", ours.nameServer, r.warmUp) })
-	warmUp := func(*system, time.Duration) error { return warmOnce() }
-
-	turns := []*turn{newTurn(ours, warmUp, r.sustained)}
+	ours := []*system{r.raftmqSystem(raftmq, r.raftmq)}
 	if r.baseline != "" {
-		turns = append(turns, newTurn(r.raftmqSystem(baseline, r.baseline, 3), r.sustained))
+		ours = append(ours, r.raftmqSystem(baseline, r.baseline))
 	}
-	return turns
+	for _, s := range ours {
+		first = append(first, newTurn(s, r.steady, r.sustained, r.remoting))
+		second = append(second, newTurn(s, r.delayed, r.pop, r.grpcEndToEnd))
+		mixed = append(mixed, newTurn(s, r.mixed))
+	}
+	return first, second, mixed
 }
 
 func runPlan(o *options, work string) error {
@@ -93,37 +79,48 @@ func runPlan(o *options, work string) error {
 	if err != nil {
 		return err
 	}
-	file, err := os.Create(o.resultsFile())
+	file, err := os.Create(filepath.Join(o.tools, resultsFile))
 	if err != nil {
 		return err
 	}
 	defer file.Close()
 	r := &runner{options: o, work: work, java: javaClient{tools: o.tools, home: work}, startDelayLine: sync.OnceValue(startDelayLine),
-		results: json.NewEncoder(io.MultiWriter(file, os.Stderr))}
+		results: json.NewEncoder(io.MultiWriter(file, os.Stderr)), checkIdle: requireIdle}
+	if o.allowBusy {
+		r.checkIdle = func(d time.Duration) error {
+			if err := requireIdle(d); err != nil {
+				log.Printf("ignored: %v", err)
+			}
+			return nil
+		}
+	}
 	if err := r.results.Encode(setting); err != nil {
 		return err
 	}
 
-	if o.isSustained {
-		r.runRounds(r.sustainedPlan(), only, o.rounds, o.each)
-		return nil
-	}
 	first, second, mixed := r.plan()
-	r.runRounds(first, only, o.rounds, o.each)
-	r.runRounds(second, only, o.rounds, o.each*2/3)
-	r.runRounds(mixed, only, o.mixedRounds, o.mixedEach)
-	return nil
+	if err := r.runRounds(first, only, o.rounds, o.each); err != nil {
+		return err
+	}
+	if err := r.runRounds(second, only, o.rounds, o.each); err != nil {
+		return err
+	}
+	return r.runRounds(mixed, only, o.mixedRounds, o.mixedEach)
 }
 
-func (r *runner) runRounds(turns []*turn, only *regexp.Regexp, rounds int, d time.Duration) {
+func (r *runner) runRounds(turns []*turn, only *regexp.Regexp, rounds int, d time.Duration) error {
 	for round := range rounds {
 		r.round++
 		for _, t := range bench.Turns(round, turns) {
-			if only.MatchString(t.system.name) {
-				r.take(t, d)
+			if !only.MatchString(t.system.name) {
+				continue
+			}
+			if err := r.takeUndisturbed(func() { r.take(t, d) }); err != nil {
+				return err
 			}
 		}
 	}
+	return nil
 }
 
 func (r *runner) take(t *turn, d time.Duration) {
@@ -144,25 +141,23 @@ func (r *runner) attempt(s *system, failures *int, step func() error) bool {
 	}
 	if err := step(); err != nil {
 		*failures++
-		log.Printf("FAILED: %s: %v", s.name, errors.Join(err, r.record(s, sample{Section: failureSection})))
+		log.Printf("FAILED: %s: %v", s.name, err)
+		r.record(s, sample{Section: failureSection})
 		return false
 	}
 	*failures = 0
 	return true
 }
 
-func (r *runner) record(s *system, samples ...sample) error {
+func (r *runner) record(s *system, samples ...sample) {
 	for _, x := range samples {
 		x.System, x.Round = s.name, r.round
-		if err := r.results.Encode(x); err != nil {
-			return err
-		}
+		r.taken = append(r.taken, x)
 	}
-	return nil
 }
 
 func describeSetting(o *options) (s setting, err error) {
-	s = setting{Peers: o.peers, Flags: o.planFlags(), LoadBefore: find("/proc/loadavg", `(\S+)`),
+	s = setting{Peers: o.peers, Flags: o.planFlags(), Unchecked: o.allowBusy,
 		Machine: fmt.Sprintf("%d cores (%s), Linux %s", runtime.NumCPU(), find("/proc/cpuinfo", `model name\s*: (.*)`),
 			find("/proc/sys/kernel/osrelease", `(\d+\.\d+)`))}
 	if s.Version, err = version(o.raftmq); err == nil && o.baseline != "" {
@@ -173,11 +168,8 @@ func describeSetting(o *options) (s setting, err error) {
 
 // planFlags returns the flags that repeat this run's plan.
 func (o *options) planFlags() string {
-	flags := fmt.Sprintf("-rounds %d -each %v -warm-up %v -warm-up-max %v", o.rounds, o.each, o.warmUp, o.warmUpMax)
-	if o.isSustained {
-		return "-sustained " + flags
-	}
-	return fmt.Sprintf("%s -mixed-rounds %d -mixed-each %v -mixed-rate %d", flags, o.mixedRounds, o.mixedEach, o.mixedRate)
+	return fmt.Sprintf("-rounds %d -each %v -warm-up %v -warm-up-max %v -mixed-rounds %d -mixed-each %v -mixed-rate %d",
+		o.rounds, o.each, o.warmUp, o.warmUpMax, o.mixedRounds, o.mixedEach, o.mixedRate)
 }
 
 // version returns a program's release and commit.

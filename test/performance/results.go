@@ -7,31 +7,26 @@ import (
 	"slices"
 )
 
+const resultsFile = "performance.jsonl"
+
 // The systems, as the results file and the page name them.
 const (
 	raftmq         = "raftmq"
 	baseline       = "baseline"
-	raftmqOneGroup = "raftmq, one broker group"
-	raftmqAsync    = "raftmq, async"
-	rocketMQSingle = "RocketMQ, single"
-	rocketMQProxy  = "RocketMQ, single, with proxy"
 	rocketMQSync   = "RocketMQ, replicated"
 	rocketMQAsync  = "RocketMQ, replicated, async flush"
-	jetStreamSync  = "JetStream, sync always"
-	jetStream      = "JetStream"
+	rocketMQSingle = "RocketMQ, single" // only as the proxy's broker
+	rocketMQProxy  = "RocketMQ, single, with proxy"
 )
 
 // The sections say what a sample measured.
 const (
 	remotingSection    = "remoting"
 	sustainedSection   = "sustained"
-	grpcSection        = "grpc"
 	grpcE2ESection     = "grpc end to end"
 	delaySection       = "delay"
-	generatorSection   = "generator"
 	sendLatencySection = "send latency"
 	latencySection     = "end-to-end latency"
-	curveSection       = "curve"
 	popSection         = "pop"
 	ackSection         = "ack"
 	mixedSection       = "mixed"
@@ -47,20 +42,16 @@ const (
 	compilingShareMax = 0.1  // a higher median share means that a JVM was not warm, and tables leave the figure out
 )
 
-var (
-	threadCounts  = []int{1, 16, 128}
-	sendsInFlight = []int{16, 1024}
-	offeredRates  = []float64{500, 2000, 5000, 10000, 20000, 40000}
-)
+var threadCounts = []int{1, 16, 128}
 
 // setting is the first line of the results file.
 type setting struct {
-	Version    string `json:"version"`
-	Baseline   string `json:"baseline,omitempty"`
-	Peers      string `json:"peers"`
-	Machine    string `json:"machine"`
-	LoadBefore string `json:"load_before"`
-	Flags      string `json:"flags"`
+	Version   string `json:"version"`
+	Baseline  string `json:"baseline,omitempty"`
+	Peers     string `json:"peers"`
+	Machine   string `json:"machine"`
+	Unchecked bool   `json:"unchecked,omitempty"` // the machine may have been busy
+	Flags     string `json:"flags"`
 }
 
 // sample is any later line.
@@ -77,7 +68,6 @@ type sample struct {
 	Compiling  float64 `json:"compiling_share,omitempty"`        // of all CPU time, in the compilers of JVMs
 	Failed     float64 `json:"failed_share,omitempty"`
 	RoundTrip  float64 `json:"round_trip_ms,omitempty"`
-	Overloaded bool    `json:"overloaded,omitempty"`
 	Cores      float64 `json:"server_cores,omitempty"`
 	Memory     float64 `json:"server_memory_mib,omitempty"`             // the peak of resident memory without mapped files
 	Written    float64 `json:"server_written_mib_per_second,omitempty"` // to the disk

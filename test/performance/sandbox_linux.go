@@ -25,8 +25,8 @@ const (
 	patience = 40 * time.Second // how much longer than planned a command may take
 )
 
-// measure runs the plan in a sandbox. The kernel ends all processes in it when the first one ends. Inside the sandbox,
-// measure does not return.
+// measure runs the plan in a sandbox, and renders the results. The kernel ends all processes in the sandbox when the
+// first one ends. Inside the sandbox, measure does not return.
 func measure(o *options) error {
 	if work := os.Getenv(workVariable); work != "" {
 		if err := setUpSandbox(); err != nil {
@@ -37,6 +37,12 @@ func measure(o *options) error {
 		}
 		os.Exit(0)
 	}
+	if !o.allowBusy {
+		if err := requireIdle(idleBeforeRun); err != nil {
+			return err
+		}
+	}
+
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, o.limit)
@@ -46,6 +52,9 @@ func measure(o *options) error {
 		return err
 	}
 	defer os.RemoveAll(work)
+
+	file := filepath.Join(o.tools, resultsFile)
+	os.Remove(file) // that of the last run
 
 	cmd := exec.CommandContext(ctx, "/proc/self/exe", os.Args[1:]...)
 	cmd.Stderr = os.Stderr
@@ -61,9 +70,12 @@ func measure(o *options) error {
 	err = cmd.Run()
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		log.Print("the time limit is reached")
-		return nil
+		err = nil
 	}
-	return err
+	if err != nil {
+		return errors.Join(fmt.Errorf("the run ended early (%w), so the docs are unchanged; its samples are in %s", err, file), render(file, "", os.Stdout))
+	}
+	return render(file, o.docs, os.Stdout)
 }
 
 func setUpSandbox() error {

@@ -1,9 +1,7 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"log"
 	"net"
@@ -64,7 +62,7 @@ func (r *runner) enter(s *system) (err error) {
 
 // settle waits until a system takes sends without errors. RocketMQ's slaves reconnect after they were suspended.
 func (r *runner) settle(s *system) error {
-	if s.nameServer == "" {
+	if s.nameServer == "" { // a proxy
 		return nil
 	}
 	return retry(readyWithin, func() error {
@@ -117,7 +115,8 @@ func (r *runner) createTopics(s *system) error {
 }
 
 // raftmqSystem runs the cluster file that the program's own "config init" writes.
-func (r *runner) raftmqSystem(name, program string, groups int) *system {
+func (r *runner) raftmqSystem(name, program string) *system {
+	const groups = 3
 	return &system{name: name, nameServer: "127.0.0.1:9876", grpc: "127.0.0.1:8081;127.0.0.2:8081;127.0.0.3:8081", start: func(s *system) error {
 		run := func(args ...string) error {
 			_, err := output(name, 0, program, args...)
@@ -126,11 +125,6 @@ func (r *runner) raftmqSystem(name, program string, groups int) *system {
 		file := filepath.Join(s.dir, "cluster.hcl")
 		if err := run("config", "init", file, "--hosts", "127.0.0.1,127.0.0.2,127.0.0.3", "--groups", strconv.Itoa(groups)); err != nil {
 			return err
-		}
-		if name == raftmqAsync {
-			if err := setAsyncFlush(file); err != nil {
-				return err
-			}
 		}
 		if err := run("dev", "up", "-c", file, "--dir", filepath.Join(s.dir, "data")); err != nil {
 			return err
@@ -147,18 +141,6 @@ func (r *runner) raftmqSystem(name, program string, groups int) *system {
 	}}
 }
 
-func setAsyncFlush(file string) error {
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return err
-	}
-	const block = " store {\n"
-	if !bytes.Contains(text, []byte(block)) {
-		return errors.New("the cluster file has no store block")
-	}
-	return os.WriteFile(file, bytes.ReplaceAll(text, []byte(block), []byte(block+"flush = \"async\"\n")), 0o600)
-}
-
 func (r *runner) launchRocketMQ(s *system, script string, port int, args ...string) error {
 	if err := os.Symlink(filepath.Join(r.tools, "lib"), filepath.Join(s.dir, "lib")); err != nil {
 		return err
@@ -166,7 +148,7 @@ func (r *runner) launchRocketMQ(s *system, script string, port int, args ...stri
 	return s.launch("rocketmq/"+script, port, args...)
 }
 
-func (r *runner) rocketMQSystem(name, script string, port int, warmUp time.Duration, args ...string) *system {
+func (r *runner) rocketMQSystem(name, script string, port int, args ...string) *system {
 	return &system{name: name, nameServer: fmt.Sprintf("127.0.0.1:%d", port),
 		start: func(s *system) error {
 			if err := r.launchRocketMQ(s, script, port, args...); err != nil {
@@ -179,10 +161,17 @@ func (r *runner) rocketMQSystem(name, script string, port int, warmUp time.Durat
 		},
 		warmUp: func(s *system) error {
 			// Reads come first, so that the code for sends is compiled last. A cold broker may fail this run.
-			if _, err := r.bench(s, warmUp/4, "e2e", "--warmup", "0s", "--rate", "3000", "-w", "16"); err != nil {
+			if _, err := r.bench(s, r.warmUp/6, "e2e", "--warmup", "0s", "--rate", "3000", "-w", "16"); err != nil {
 				log.Printf("%s: warming up: %v", name, err)
 			}
-			return r.warmProducer(s, "remoting", s.nameServer, warmUp*3/4)
+			err := r.withProducer("sustained", s.nameServer, []int{16, e2eThreads}, func(threads int) error {
+				_, _, _, err := r.java.send(threads, r.warmUp/6)
+				return err
+			})
+			if err != nil {
+				return err
+			}
+			return r.warmProducer(s, "remoting", s.nameServer, r.warmUp/2)
 		},
 	}
 }
@@ -203,10 +192,4 @@ func (r *runner) proxySystem(backend *system, port int) *system {
 		},
 		warmUp: func(s *system) error { return r.warmProducer(s, "e2e", s.grpc, r.warmUp) },
 	}
-}
-
-const jetStreamServers = "127.0.0.1:22300,127.0.0.1:22301,127.0.0.1:22302"
-
-func jetStreamSystem(name, syncInterval string) *system {
-	return &system{name: name, start: func(s *system) error { return s.launch("jetstream/run.sh", 22300, syncInterval) }}
 }

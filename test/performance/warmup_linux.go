@@ -29,7 +29,7 @@ func (r *runner) warmProducer(s *system, protocol, address string, d time.Durati
 // untilSteady gives up after the time of -warm-up-max. The tables then have no figure of a compiling JVM.
 func (r *runner) untilSteady(s *system, threads int) error {
 	_, steady, err := bench.WarmUp(0, r.warmUpMax, func() (float64, error) {
-		x, err := r.sampleSends(s, threads, warmUpStep, sample{})
+		x, err := r.sampleSends(s, threads, min(warmUpStep, r.warmUp), sample{})
 		log.Printf("%s: %.0f messages a second, %.0f %% of the CPU time in compilers", s.name, x.Rate, 100*x.Compiling)
 		if x.Compiling > steadyCompilingMax {
 			return 0, err

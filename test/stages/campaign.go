@@ -28,9 +28,9 @@ func search(full bool) []phase {
 			{name: "stress", tests: &goTest{env: lessGC, flags: "-short -timeout 2h -count=" + seeds(20), packages: shortTests.tests.packages}},
 			{name: "mutants", script: "scripts/mutants.sh" + sampled(" -sample 40")},
 			{name: "latency", script: sampled("ONLY=V$(shuf -n1 -e 1 2 3 4 5 6 7 8 10)_ ") + "scripts/measure/availability.sh 5"},
-			{name: "failover-table", script: "scripts/measure/failover.sh count=1 table" +
+			{name: "failover-table", script: "ALLOW_BUSY=1 scripts/measure/failover.sh count=1 table" +
 				sampled(" setups=$(shuf -n1 -e floating haproxy proxy neither) faults=$(shuf -n1 -e kill freeze power partition rolling)")},
-			{name: "size", script: "scripts/measure/size.sh" + sampled(" 300 3000")},
+			{name: "size", script: "ALLOW_BUSY=1 scripts/measure/size.sh" + sampled(" 300 3000")},
 			{name: "overload", script: "scripts/overload.sh" + sampled(" 2")},
 			// These start many JVMs or clients at once, which time out beside other suites.
 			{name: "grpc-defaults", tests: &goTest{dir: "test/compat/v5", flags: "-parallel 4 -timeout 20m", packages: ".",

@@ -20,6 +20,7 @@ import json
 import os
 import signal
 import statistics
+import subprocess
 import sys
 import tempfile
 from collections import defaultdict
@@ -123,6 +124,8 @@ def parse_options() -> argparse.Namespace:
 
 def main() -> None:
     options = parse_options()
+    if subprocess.call([Path(__file__).parent.parent / "require-idle.sh"]):
+        sys.exit(1)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))  # so that the disks are detached
     systems: dict[str, tuple[type[Cluster], Path]] = {program.name: (Cluster, program) for program in options.programs}
     if options.rocketmq:
