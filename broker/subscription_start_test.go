@@ -8,6 +8,7 @@ import (
 
 	"github.com/raftmq/raftmq/broker/internal/offsets"
 	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -94,6 +95,35 @@ func TestSubscribedBeforeSoDelivered(t *testing.T) {
 							t.Errorf("%s, %s: the group begins at %d of queue %d and is owed %d, own offset only: %v", topic, from, at, queue, first, ownOnly)
 						}
 					}
+				}
+			}
+		}
+	})
+}
+
+// A client sends its heartbeat to one broker group after another, and the first makes it ask all for its offsets.
+func TestJava500StartsAtARecentQueuesFirstMessageBeforeItsHeartbeat(t *testing.T) {
+	three(t, func(t *testing.T, g *testGroup, leader int) {
+		g.send(leader, "T", 0, "", "x", protocol.Success)
+		for name, tt := range map[string]struct {
+			language protocol.Language
+			version  int32
+			want     int32
+		}{
+			"Java 5.0.0, which always sets the field": {protocol.Java, 413, protocol.Success},
+			"a later Java program":                    {protocol.Java, 433, protocol.QueryNotFound},
+			"another language":                        {protocol.Go, 413, protocol.QueryNotFound},
+		} {
+			for i, m := range g.members {
+				resp, err := g.client.Invoke(t.Context(), m.addr(), &remoting.Command{
+					Code: protocol.CodeQueryConsumerOffset, Language: tt.language, Version: tt.version,
+					Ext: fields("consumerGroup", "new", "topic", "T", "queueId", 0, "setZeroIfNotFound", false),
+				})
+				if err != nil {
+					t.Fatal(err)
+				}
+				if resp.Code != tt.want || (resp.Code == protocol.Success && number(t, resp, "offset") != 0) {
+					t.Errorf("%s, at member %d: code %d with %v, want code %d and no offset but 0", name, i, resp.Code, resp.Ext, tt.want)
 				}
 			}
 		}

@@ -6,7 +6,7 @@ var served = map[int32]CodeInfo{
 	10:     {Class: 2, Broker: 1, NameServer: 0, Note: ""},
 	11:     {Class: 3, Broker: 1, NameServer: 0, Note: "Returns up to 1024 messages if asked to, where RocketMQ stops at 32 by default. Never returns 25. A negative offset gets 21 with the consumer offset, if there is one. Until the new subscription arrives, a pull by tag gets all tags and a pull by SQL92 expression waits. A follower that may be out of date returns 20"},
 	12:     {Class: 3, Broker: 1, NameServer: 0, Note: ""},
-	14:     {Class: 3, Broker: 1, NameServer: 0, Note: "Returns offset 0 for a new consumer group on a queue that has never had a message, as 4.x does; 5.x returns 22, which can make the consumer group miss the first message. Java consumers before 5.0 that start from the first offset treat an error response as 22, so their errors are delayed by 5.5 s, until the call has timed out"},
+	14:     {Class: 3, Broker: 1, NameServer: 0, Note: "Returns offset 0 for a new consumer group on a queue that has never had a message, as 4.x does; 5.x returns 22, which can make the consumer group miss the first message. Ignores setZeroIfNotFound from Java 5.0.0, which always sends false. Java consumers before 5.0 that start from the first offset treat an error response as 22, so their errors are delayed by 5.5 s, until the call has timed out"},
 	15:     {Class: 3, Broker: 1, NameServer: 0, Note: ""},
 	17:     {Class: 4, Broker: 1, NameServer: 0, Note: ""},
 	18:     {Class: 4, Broker: 1, NameServer: 0, Note: ""},

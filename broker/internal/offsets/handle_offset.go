@@ -40,7 +40,7 @@ func newOffsetHandler(d *Deps) *offsetHandler {
 func (h *offsetHandler) Rules() []rpc.Rule {
 	return []rpc.Rule{
 		{Code: protocol.CodeQueryConsumerOffset, Class: protocol.Consume, Needs: rpc.OnTopicAndGroup(access.Sub | access.Get), Follower: rpc.FollowerForwards, ConfirmLeader: true, Handle: h.query, ErrorDelay: h.errorDelayForOldJava,
-			Note: "Returns offset 0 for a new consumer group on a queue that has never had a message, as 4.x does; 5.x returns 22, which can make the consumer group miss the first message. Java consumers before 5.0 that start from the first offset treat an error response as 22, so their errors are delayed by 5.5 s, until the call has timed out"},
+			Note: "Returns offset 0 for a new consumer group on a queue that has never had a message, as 4.x does; 5.x returns 22, which can make the consumer group miss the first message. Ignores setZeroIfNotFound from Java 5.0.0, which always sends false. Java consumers before 5.0 that start from the first offset treat an error response as 22, so their errors are delayed by 5.5 s, until the call has timed out"},
 		{Code: protocol.CodeUpdateConsumerOffset, Class: protocol.Consume, Needs: rpc.OnTopicAndGroup(access.Sub | access.Update), Follower: rpc.FollowerForwards, Handle: h.update},
 	}
 }
@@ -67,7 +67,7 @@ func (h *offsetHandler) query(r *rpc.Request) error {
 		r.Succeed(offsetField(o), nil)
 		return nil
 	}
-	if !q.SetZeroIfNotFound {
+	if !q.SetZeroIfNotFound && !isJava500(r) {
 		return rpc.Refuse(rpc.ErrNotFound, "%s", protocol.RemarkNoOffsetZero)
 	}
 	h.initial.runOnWorker(r, func() error {
@@ -82,6 +82,13 @@ func (h *offsetHandler) query(r *rpc.Request) error {
 		return nil
 	})
 	return nil
+}
+
+// isJava500 reports whether r is from the Java client 5.0.0. That release alone sends setZeroIfNotFound=false with every
+// query, whatever the application wants (RemoteBrokerOffsetStore#fetchConsumeOffsetFromBroker). If the field were
+// honoured, its consumers would skip to the end of each queue that they ask about before their heartbeat is applied.
+func isJava500(r *rpc.Request) bool {
+	return r.Language == protocol.Java && r.Version == protocol.VersionOffsetNotFound
 }
 
 func (h *offsetHandler) update(r *rpc.Request) error {
