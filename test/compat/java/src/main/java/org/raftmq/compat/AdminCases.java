@@ -87,7 +87,7 @@ final class AdminCases {
     private static void messages(Cluster c) throws Exception {
         String topic = c.topic(1);
         SendResult sent = c.send(new Message(topic, "TagA", "key-1", "looked up".getBytes()));
-        MqAdmin.expect(c, Arrays.asList(sent.getOffsetMsgId(), topic, "TagA", "key-1"), Versions.queryMsgById(sent.getOffsetMsgId(), topic));
+        MqAdmin.expect(c, Arrays.asList(sent.getOffsetMsgId(), topic, "TagA", "key-1"), MqAdmin.queryMsgById(sent.getOffsetMsgId(), topic));
         String broker = sent.getMessageQueue().getBrokerName();
         MqAdmin.expect(c, Collections.singletonList(topic), "queryMsgByOffset", "-t", topic, "-b", broker, "-i", "0", "-o", "0");
         MqAdmin.expect(c, Arrays.asList("SEND_OK", broker), "sendMessage", "-t", topic, "-p", "from mqadmin", "-b", broker, "-i", "0");

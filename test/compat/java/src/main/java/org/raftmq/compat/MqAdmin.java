@@ -4,7 +4,9 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.regex.Pattern;
+import org.apache.commons.cli.Options;
 import org.apache.rocketmq.tools.command.MQAdminStartup;
+import org.apache.rocketmq.tools.command.message.QueryMsgByIdSubCommand;
 
 /** RocketMQ's mqadmin, run in this process, since a JVM for each command would take most of the time. */
 final class MqAdmin {
@@ -41,6 +43,14 @@ final class MqAdmin {
                 Case.check(output.contains(text), "mqadmin %s lacks %s: %s", Arrays.toString(args), text, head(output));
             }
         });
+    }
+
+    /** The command line of queryMsgById, which requires the topic in recent versions and refuses the option in earlier ones. */
+    static String[] queryMsgById(String id, String topic) {
+        if (new QueryMsgByIdSubCommand().buildCommandlineOptions(new Options()).hasOption("t")) {
+            return new String[] {"queryMsgById", "-i", id, "-t", topic};
+        }
+        return new String[] {"queryMsgById", "-i", id};
     }
 
     private static String head(String s) {

@@ -51,6 +51,6 @@ final class PopCases {
             check(d.message.getProperty("POP_CK") != null, "%s was pulled", d.body());
             check(d.message.getTopic().equals(topic), "%s came from %s", d.body(), d.message.getTopic());
         }
-        MqAdmin.expect(c, Collections.singletonList("Consume Diff Total: 0"), "consumerProgress", "-g", group);
+        MqAdmin.expect(c, Collections.singletonList("Diff Total: 0"), "consumerProgress", "-g", group);
     }
 }

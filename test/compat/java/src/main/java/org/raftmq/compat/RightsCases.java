@@ -84,7 +84,7 @@ final class RightsCases {
         SendResult sent = c.send(new Message(topic, "direct".getBytes()));
         sink.await(SETTLE, Collections.singletonList("direct"));
         MqAdmin.expect(c, Arrays.asList("#Consumer Properties#", "#Consumer MQ Detail#", topic), "consumerStatus", "-g", group, "-i", client);
-        List<String> direct = new ArrayList<>(Arrays.asList(Versions.queryMsgById(sent.getOffsetMsgId(), topic)));
+        List<String> direct = new ArrayList<>(Arrays.asList(MqAdmin.queryMsgById(sent.getOffsetMsgId(), topic)));
         direct.addAll(Arrays.asList("-g", group, "-d", client));
         MqAdmin.expect(c, Collections.singletonList("CR_SUCCESS"), direct.toArray(new String[0]));
         check(sink.deliveries().size() > 1, "the consumer was not given the message again");

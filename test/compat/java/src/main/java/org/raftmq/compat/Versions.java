@@ -13,16 +13,6 @@ final class Versions {
     private Versions() {
     }
 
-    /** queryMsgById wants the topic in 5.x and refuses the option in 4.x. */
-    static String[] queryMsgById(String id, String topic) {
-        try {
-            Class.forName("org.apache.rocketmq.remoting.protocol.heartbeat.MessageModel"); // where 5.x has it
-            return new String[] {"queryMsgById", "-i", id, "-t", topic};
-        } catch (ClassNotFoundException e) {
-            return new String[] {"queryMsgById", "-i", id};
-        }
-    }
-
     /** Heartbeats that name their subscriptions only when these change; returns whether the client has them, which is from 5.1 on. */
     static boolean fingerprints(DefaultMQPushConsumer consumer) throws Exception {
         try {
