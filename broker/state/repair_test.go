@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -86,6 +87,18 @@ func TestDamagedBlocksAreRepairedFromTheirPartOfTheLog(t *testing.T) {
 	}
 }
 
+// sharedLog is the output of a logger that a test reads while a member runs.
+type sharedLog struct {
+	mu   sync.Mutex
+	text bytes.Buffer
+}
+
+func (l *sharedLog) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
+}
+
 func TestOneDamagedBlockHasAllQueuesCheckedWithAtMostOneRestart(t *testing.T) {
 	const blockBits, messages = 8 * 1020, 320
 	for name, tt := range map[string]struct {
@@ -99,8 +112,8 @@ func TestOneDamagedBlockHasAllQueuesCheckedWithAtMostOneRestart(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				var logged bytes.Buffer
-				m := newMember(t, func(o *Options) { o.Logger = hclog.New(&hclog.LoggerOptions{Output: &logged}) })
+				var logged sharedLog
+				m := newMember(t, func(o *Options) { o.Logger = hclog.New(&hclog.LoggerOptions{Output: &logged.text, Mutex: &logged.mu}) })
 				topic := m.createTopic("A", tt.queues)
 				for i := range tt.queues * messages {
 					m.append(send(topic.ID, i%tt.queues, 0, "wanted"))
