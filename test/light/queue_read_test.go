@@ -91,6 +91,7 @@ func TestOffsetsOfLightQueues(t *testing.T) {
 		to.wantOffset(protocol.CodeQueryConsumerOffset, queueA, 0)
 		_, err := to.queueOffset(protocol.CodeQueryConsumerOffset, queueA, "setZeroIfNotFound", false)
 		c.refused(err, protocol.QueryNotFound, "")
+		to.wantStartOfJava500(queueA)
 		c.refused(to.commitQueue(queueA, "unknown", 1), protocol.SubscriptionGroupNotExist, "unknown")
 		c.refused(to.commitQueue(queueA, deviceGroup, -1), protocol.InvalidParameter, "negative")
 		c.Must(to.commitQueue(queueA, deviceGroup, math.MaxInt64))

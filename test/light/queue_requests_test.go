@@ -92,6 +92,23 @@ func (to target) queueOffset(code int32, queue string, more ...any) (int64, erro
 	return numberField(resp, "offset") + numberField(resp, "timestamp"), nil
 }
 
+// wantStartOfJava500 checks that the Java client 5.0.0, which never asks for offset 0, gets it all the same.
+func (to target) wantStartOfJava500(queue string) {
+	to.c.T.Helper()
+	java := remoting.NewClient(remoting.ClientOptions{Dial: to.c.Net.Host(simcluster.ClientHost).Dial})
+	defer java.Close()
+	resp, err := java.Invoke(to.c.Ctx, to.addr, &remoting.Command{
+		Code:     protocol.CodeQueryConsumerOffset,
+		Language: protocol.Java,
+		Version:  protocol.VersionOffsetNotFound,
+		Ext:      fields{"consumerGroup", deviceGroup, "topic", queue, "queueId", 0, "setZeroIfNotFound", false}.AppendFields(nil),
+	})
+	to.c.Must(err)
+	if resp.Code != protocol.Success || numberField(resp, "offset") != 0 {
+		to.c.T.Fatalf("Java 5.0.0 gets code %d with %v", resp.Code, resp.Ext)
+	}
+}
+
 func (to target) wantOffset(code int32, queue string, want int64, more ...any) {
 	to.c.T.Helper()
 	if got, err := to.queueOffset(code, queue, more...); err != nil || got != want {

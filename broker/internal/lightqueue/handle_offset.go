@@ -52,7 +52,7 @@ func (h *offsetHandler) query(r *rpc.Request) error {
 		return err
 	}
 	_, c, started := h.State.Light().Consumer(header.Topic, header.ConsumerGroup)
-	if !started && !header.SetZeroIfNotFound {
+	if !started && r.WantsStoredOffsetOnly(&header) {
 		return rpc.Refuse(rpc.ErrNotFound, "%s", protocol.RemarkNoOffsetZero)
 	}
 	return answerOffset(r, c.Offset())

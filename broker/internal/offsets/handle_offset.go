@@ -67,7 +67,7 @@ func (h *offsetHandler) query(r *rpc.Request) error {
 		r.Succeed(offsetField(o), nil)
 		return nil
 	}
-	if !q.SetZeroIfNotFound && !isJava500(r) {
+	if r.WantsStoredOffsetOnly(&q) {
 		return rpc.Refuse(rpc.ErrNotFound, "%s", protocol.RemarkNoOffsetZero)
 	}
 	h.initial.runOnWorker(r, func() error {
@@ -82,13 +82,6 @@ func (h *offsetHandler) query(r *rpc.Request) error {
 		return nil
 	})
 	return nil
-}
-
-// isJava500 reports whether r is from the Java client 5.0.0. That release alone sends setZeroIfNotFound=false with every
-// query, whatever the application wants (RemoteBrokerOffsetStore#fetchConsumeOffsetFromBroker). If the field were
-// honoured, its consumers would skip to the end of each queue that they ask about before their heartbeat is applied.
-func isJava500(r *rpc.Request) bool {
-	return r.Language == protocol.Java && r.Version == protocol.VersionOffsetNotFound
 }
 
 func (h *offsetHandler) update(r *rpc.Request) error {

@@ -64,6 +64,14 @@ func (r *Request) FollowsFailedOffsetQuery() bool {
 	return c != nil && time.Since(time.Unix(0, c.offsetQueryFailed.Load())) < afterRefusal
 }
 
+// WantsStoredOffsetOnly reports whether the query q of r must find nothing if its consumer group has no offset. The Java
+// client 5.0.0 says so in every query, whatever the application wants, and would then skip to the end of each queue
+// that it asks about before its heartbeat is applied. Source: RemoteBrokerOffsetStore#fetchConsumeOffsetFromBroker.
+func (r *Request) WantsStoredOffsetOnly(q *protocol.QueryConsumerOffsetHeader) bool {
+	isJava500 := r.Language == protocol.Java && r.Version == protocol.VersionOffsetNotFound
+	return !q.SetZeroIfNotFound && !isJava500
+}
+
 // OffsetQuery returns what a consumer asks who wants the offset of its group; asks is false for other requests, and for those that no consumer sends.
 func (r *Request) OffsetQuery() (q protocol.QueryConsumerOffsetHeader, asks bool) {
 	asks = r.Code == protocol.CodeQueryConsumerOffset && q.Decode(r.Ext) == nil
