@@ -198,6 +198,37 @@ func TestAReceiveThatMayBeOfADroppedLoopGetsNoMessage(t *testing.T) {
 	}
 }
 
+// Go's QueryAssignment waits for the connection together with its receives, and fails when that is back.
+func TestGoGetsTimeToDropALoopAfterItHasReconnected(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newDirectClient(t, "GO", "5.1.4")
+		reconnected := time.Now()
+		if !c.isSentBack() {
+			t.Fatal("the receive has got a pop")
+		}
+		if took := time.Since(reconnected); took < 100*time.Millisecond || took > 500*time.Millisecond {
+			t.Errorf("sent back after %v", took)
+		}
+	})
+}
+
+// When Go reconnects, the new loop can ask just before the dropped one.
+func TestBothLoopsOfAReconnectedClientGetNoMessage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newDirectClient(t, "GO", "5.1.4")
+		newLoop := make(chan bool, 1)
+		go func() { newLoop <- c.isSentBack() }()
+		pass(20 * time.Millisecond) // Go's pause after a failed receive
+
+		if !c.isSentBack() {
+			t.Error("the dropped loop has got a pop")
+		}
+		if !<-newLoop {
+			t.Error("the new loop has got a pop")
+		}
+	})
+}
+
 // The loop that Go has dropped gets a message and ends. The other one has asked just before, and has an empty cache.
 func TestASecondReceiveLoopLooksLikeNoFailure(t *testing.T) {
 	for _, after := range []time.Duration{0, 5 * time.Second, 19 * time.Second, consume.PollMax} {
