@@ -40,7 +40,7 @@ func NeedsMachines(page, heading string) bool {
 		return heading != "Practise a recovery"
 	case "docs/migration.md": // scripts/migration-guide.sh runs the others
 		return !strings.HasPrefix(heading, "Copy ")
-	case "docs/scaling.md":
+	case "docs/scaling.md", "docs/nodes.md": // the second is that of 0.12, for scripts/released-manual.sh
 		return heading == "Add a node"
 	}
 	return false
