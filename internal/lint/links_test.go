@@ -57,7 +57,7 @@ var printedAddress = regexp.MustCompile(`\b(?:docs|deploy)/[\w./-]+\.md(?:#[\w-]
 func TestPrintedAddressesExist(t *testing.T) {
 	checked := 0
 	for _, s := range sources(t) {
-		if strings.HasSuffix(s.path, "_test.go") || s.pkg == "test/manual" { // it also lists the last release's pages
+		if strings.HasSuffix(s.path, "_test.go") || s.pkg == "test/manual" || s.pkg == "test/transcript" { // they also list the last release's pages
 			continue
 		}
 		ast.Inspect(s.file, func(n ast.Node) bool {
