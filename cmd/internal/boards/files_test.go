@@ -52,6 +52,16 @@ func tableRow(cells ...string) string {
 	return line + "\n"
 }
 
+// labelNoun matches a noun that the label after it repeats.
+var labelNoun = regexp.MustCompile(`(?i)(broker group|consumer group|topic) {{`)
+
+// withPlaceholders replaces the templates in an alert's text with words in capitals.
+func withPlaceholders(text string) string {
+	text = labelNoun.ReplaceAllLiteralString(text, "{{")
+	text = strings.NewReplacer("{{ $value }}", "N", "{{ $value | humanizeDuration }}", "DURATION").Replace(text)
+	return labelUse.ReplaceAllStringFunc(text, func(use string) string { return strings.ToUpper(labelUse.FindStringSubmatch(use)[1]) })
+}
+
 // TestPageListsMetricsAndRules holds the tables of the page.
 func TestPageListsMetricsAndRules(t *testing.T) {
 	const name = "../../../docs/metrics.md"
@@ -59,14 +69,17 @@ func TestPageListsMetricsAndRules(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rules := "| Rule | Severity | For | What to do |\n|---|---|---|---|\n"
+	rules := "| Rule | Severity | For | Summary |\n|---|---|---|---|\n"
 	for _, a := range alerts {
-		next := labelUse.ReplaceAllStringFunc(a.next, func(use string) string { return strings.ToUpper(labelUse.FindStringSubmatch(use)[1]) })
-		rules += tableRow("`"+a.name+"`", a.severity, a.after, next)
+		rules += tableRow("`"+a.name+"`", a.severity, a.after, withPlaceholders(a.summary))
 	}
-	list := "| Metric | Kind | Labels | Meaning |\n|---|---|---|---|\n"
+	list := "| Metric | Kind (labels) | Meaning |\n|---|---|---|\n"
 	for _, m := range slices.Concat(broker.Metrics(), namesrv.Metrics(), process.Metrics()) {
-		list += tableRow("`"+m.Name+"`", string(m.Kind), strings.Join(m.Labels, ", "), m.Help)
+		kind := string(m.Kind)
+		if len(m.Labels) > 0 {
+			kind += " (" + strings.Join(m.Labels, ", ") + ")"
+		}
+		list += tableRow("`"+m.Name+"`", kind, m.Help)
 	}
 	text := string(content)
 	for _, table := range []string{rules, list} {
