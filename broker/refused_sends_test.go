@@ -2,6 +2,7 @@ package broker
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -54,9 +55,9 @@ var refusedSends = []refusedSend{
 	{why: "the queue does not exist in the topic", elsewhere: true, queue: 4, code: protocol.TopicNotExist},
 	{why: "the topic is the retry topic (%RETRY%) of a consumer group that does not exist", elsewhere: true, topic: "%RETRY%nobody", code: protocol.TopicNotExist},
 	{why: "the topic is an internal topic of the broker", topic: "SCHEDULE_TOPIC_XXXX", code: protocol.NoPermission},
-	{why: "it is a half message or a scheduled message, and a member runs a release that does not support them", err: ingest.ErrNotEnabled},
-	{why: "its user or its topic is over [quota](security.md#quotas)", err: rpc.ErrOverQuota},
-	{why: "its delivery time is beyond `delay.max`", properties: "TIMER_DELAY_SEC\x019999999\x02", code: protocol.MessageIllegal},
+	{why: "the message is a half or scheduled message, which a member's release does not support", err: ingest.ErrNotEnabled},
+	{why: "the user or the topic is over [quota](security.md#quotas)", err: rpc.ErrOverQuota},
+	{why: "the delivery time is beyond `delay.max`", properties: "TIMER_DELAY_SEC\x019999999\x02", code: protocol.MessageIllegal},
 	{why: "a numeric header field is not a number", more: []any{"e", "two"}, code: protocol.SystemError},
 	{why: "the topic name is invalid", topic: "a/b", code: protocol.InvalidParameter},
 	{why: "the body is empty", body: "none", code: protocol.MessageIllegal},
@@ -83,17 +84,20 @@ func refusalsPage() string {
 	b.WriteString(`
 ## Refused sends
 
-If another broker or queue might accept the message, the send is refused with a code that every stock producer retries, up to its configured
-number of attempts. A message that no broker would accept gets the same code as in RocketMQ. Only synchronous sends are retried in this way:
-asynchronous sends in Java and Go pass every code to the callback.
+If another broker or queue might accept the message, the send is refused with a code that every stock producer retries. A message that no broker
+would accept gets the same code as in RocketMQ. Asynchronous sends in Java and Go are not retried: they pass every code to the callback.
 
-| the send is refused because | code | retried by |
-|---|---|---|
+| Code | Causes |
+|---|---|
 `)
-	for i := range refusedSends {
-		fmt.Fprintf(&b, "| %s | %d | %s |\n", refusedSends[i].why, refusedSends[i].answered(), sentAgainBy(refusedSends[i].answered()))
+	causes := map[int32][]string{}
+	for _, f := range refusedSends {
+		causes[f.answered()] = append(causes[f.answered()], strings.ToUpper(f.why[:1])+f.why[1:])
 	}
-	b.WriteString("\n| producer | retries on |\n|---|---|\n")
+	for _, code := range slices.Sorted(maps.Keys(causes)) {
+		fmt.Fprintf(&b, "| %d | %s |\n", code, strings.Join(causes[code], ". "))
+	}
+	b.WriteString("\n| Producer | Retries on |\n|---|---|\n")
 	for _, p := range producers {
 		codes := "every code"
 		if p.again != nil {
