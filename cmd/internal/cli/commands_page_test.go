@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -14,7 +15,8 @@ import (
 
 var update = flag.Bool("update", false, "rewrite generated documents")
 
-// commandRows returns a table row for each command below root, with the names of its subcommands.
+// commandRows returns a table row for each command below root, with the names of its subcommands or, if it has none,
+// its description.
 func commandRows(root *cobra.Command) (rows string) {
 	for _, c := range root.Commands() {
 		var names []string
@@ -22,7 +24,7 @@ func commandRows(root *cobra.Command) (rows string) {
 			names = append(names, "`"+sub.Name()+"`")
 		}
 		if c.Name() != "help" && c.Name() != "completion" {
-			rows += fmt.Sprintf("| `%s` | %s | %s |\n", c.Name(), c.Short, strings.Join(names, ", "))
+			rows += fmt.Sprintf("| `%s` | %s |\n", c.Name(), cmp.Or(strings.Join(names, ", "), c.Short))
 		}
 	}
 	return rows
@@ -39,7 +41,7 @@ func TestCommandsPage(t *testing.T) {
 	if !found {
 		t.Fatalf("%s has no section%s", page, heading)
 	}
-	want := text + heading + "\n| Command | What it does | Subcommands |\n|---|---|---|\n" + commandRows(newRoot(command.Environment{}))
+	want := text + heading + "\n| Command | Subcommands, or what it does |\n|---|---|\n" + commandRows(newRoot(command.Environment{}))
 	if *update {
 		if err := os.WriteFile(page, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
