@@ -90,7 +90,7 @@ func TestOrderedMessagesWaitForAClientThatWorksAfterItsGoodbye(t *testing.T) {
 }
 
 // Java up to 5.0.7 waits for its open receives when it shuts down, and its listeners stand still meanwhile.
-func TestAGoodbyeEndsTheOpenReceivesOfAPushConsumer(t *testing.T) {
+func TestAGoodbyeEndsTheOpenReceivesOfOldJava(t *testing.T) {
 	for _, ordered := range []bool{false, true} {
 		withTeam(t, ordered, nil, func(t *testing.T, w *team) {
 			c := w.cluster
