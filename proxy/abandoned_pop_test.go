@@ -129,33 +129,3 @@ func TestAProxyThatStopsDuringTheCommitOfLeasesLeavesNone(t *testing.T) {
 		})
 	}
 }
-
-// The leader leases a message to the pop of a client that has said good-bye, and dies before its answer arrives.
-func TestALostAnswerIsRecoveredAfterAGoodbye(t *testing.T) {
-	for _, client := range [][2]string{{"JAVA", "5.0.7"}, {"JAVA", "5.2.2"}, {"GO", "5.1.4"}, {"PYTHON", "5.1.1"}} {
-		t.Run(client[0]+" "+client[1], func(t *testing.T) {
-			bubble(t, 3, func(t *testing.T, c *cluster) {
-				defer c.net.HealAll()
-				c.createGroup(true, 16, "T")
-				leader := c.leader()
-				leaving, proxy := asStockClient(t, client[0], client[1]), c.ownProxy(c.sim.Ctx)
-				go pollAsJava(leaving, proxy, pushReceive(1))
-				pass(time.Second)
-				_, err := proxy.NotifyClientTermination(leaving, &pb.NotifyClientTerminationRequest{Group: groupG})
-				c.sim.Must(err)
-				pass(time.Second)
-
-				c.net.Cut(hostOf(leader), "10.0.2.1")
-				send(t, c.dial(leader), newMessage("T", "a"), pb.Code_OK)
-				pass(100 * time.Millisecond)
-				c.sim.Nodes[leader].Crash()
-				pass(consume.PollMax)
-
-				got := c.receiveThrough(as(t.Context(), "new"), (leader+1)%3, pushReceive(1))
-				if len(got) != 1 || got[0].SystemProperties.GetDeliveryAttempt() != 1 {
-					t.Errorf("the next receive gets %v", got)
-				}
-			})
-		})
-	}
-}

@@ -90,38 +90,6 @@ func TestOrderedMessagesWaitForAClientThatWorksAfterItsGoodbye(t *testing.T) {
 }
 
 // Java up to 5.0.7 waits for its open receives when it shuts down, and its listeners stand still meanwhile.
-func TestAGoodbyeEndsTheOpenReceivesOfOldJava(t *testing.T) {
-	for _, ordered := range []bool{false, true} {
-		withTeam(t, ordered, nil, func(t *testing.T, w *team) {
-			c := w.cluster
-			old := asStockClient(t, "JAVA", "5.0.7")
-			ended := make(chan time.Time, 1)
-			req := pushReceive(1)
-			req.LongPollingTimeout = durationpb.New(20 * time.Second)
-			go func() {
-				c.receiveThrough(old, 0, req)
-				ended <- time.Now()
-			}()
-			<-time.After(time.Second)
-			if len(ended) > 0 {
-				t.Fatal("the receive has not waited for a message")
-			}
-
-			_, err := c.dial(0).NotifyClientTermination(old, &pb.NotifyClientTerminationRequest{Group: groupG})
-			c.sim.Must(err)
-			left := time.Now()
-			if late := (<-ended).Sub(left).Round(time.Second); late != 0 {
-				t.Errorf("ordered %v: the receive ended %v after the good-bye", ordered, late)
-			}
-
-			w.offer(1) // the pop of that receive may still wait at the broker
-			if m, waited := c.awaitDelivery(as(t.Context(), "new")); waited != 0 || m.GetDeliveryAttempt() != 1 {
-				t.Errorf("ordered %v: attempt %d after %v", ordered, m.GetDeliveryAttempt(), waited)
-			}
-		})
-	}
-}
-
 func TestNodeGetsTheRetryDelaysOfItsGroupThroughAnyMember(t *testing.T) {
 	const listed = `{"type":"CUSTOMIZED","customizedRetryPolicy":{"next":[1000,30000]}}`
 	for _, tt := range []struct {

@@ -313,6 +313,19 @@ func (lp *longPolls) expire(req *request) {
 	}
 }
 
+// expireIf ends the poll time of the parked requests that isOver selects. It calls isOver with wq.mu held.
+func (wq *waitQueue) expireIf(isOver func(*request) bool) {
+	wq.mu.Lock()
+	defer wq.mu.Unlock()
+	for _, waiting := range wq.waiting {
+		for _, req := range waiting {
+			if isOver(req) {
+				req.timer.Reset(0)
+			}
+		}
+	}
+}
+
 // serveWaiters serves the requests parked in wq until no more messages are available for them.
 func (lp *longPolls) serveWaiters(wq *waitQueue) {
 	wq.mu.Lock()

@@ -166,12 +166,11 @@ func (h *handler) pollingInfo(r *rpc.Request) error {
 		return rpc.Refuse(rpc.ErrNoGroup, "%s", protocol.RemarkNoSubscriptionGroup(header.ConsumerGroup))
 	}
 
-	of := groupTopic{g.Name, t.Name}
-	if _, err := h.latest.note(of, r.Ext); err != nil { // a proxy that stops supersedes its pops this way
+	if err := h.supersede(r, g, t); err != nil {
 		return err
 	}
 
-	wq := h.polls.waitQueueOf(of)
+	wq := h.polls.waitQueueOf(groupTopic{g.Name, t.Name})
 	if wq == nil {
 		return raftlog.ErrNotLeader
 	}

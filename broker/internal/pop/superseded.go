@@ -8,7 +8,10 @@ import (
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 
 	"github.com/raftmq/raftmq/broker/access"
+	"github.com/raftmq/raftmq/broker/internal/broadcast"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -109,6 +112,31 @@ func (l *latestPops) isAbandoned(of groupTopic, ext protocol.Fields) bool {
 	defer l.mu.Unlock()
 	latest, isKnown := l.bySeries.Peek(popSeries{of, pop.series})
 	return isKnown && pop.isBefore(latest) && pop.sharesReceive(latest)
+}
+
+// supersede serves the numbers of a POLLING_INFO, with which a proxy ends a pop. If that pop is parked, it is answered
+// at once.
+func (h *handler) supersede(r *rpc.Request, g *state.Group, t *state.Topic) error {
+	if !isNumbered(r.Ext) {
+		return nil
+	}
+	of := groupTopic{g.Name, t.Name}
+	if _, err := h.latest.note(of, r.Ext); err != nil {
+		return err
+	}
+	reader, err := broadcast.Reader(r, g)
+	if err != nil {
+		return nil // a sender that cannot pop has no parked pop
+	}
+	wq := h.polls.waitQueueOf(groupTopic{reader, t.Name})
+	if wq == nil {
+		return raftlog.ErrNotLeader
+	}
+	wq.expireIf(func(parked *request) bool {
+		isSuperseded, _ := h.latest.note(of, parked.rpc.Ext) // validate has checked the fields
+		return isSuperseded
+	})
+	return nil
 }
 
 // pollingInfoNeeds requires the right to consume of a POLLING_INFO that supersedes pops.

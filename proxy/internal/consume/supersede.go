@@ -23,11 +23,12 @@ func (r *receive) appendNumber(ext protocol.Fields) protocol.Fields {
 	)
 }
 
-// supersedePop keeps messages from a pop whose answer a stopping proxy will not see. Closing the connection is not
-// enough if a follower has forwarded the pop. POLLING_INFO has no other effect.
+// supersedePop has the leader end the pop of a push consumer without messages. Closing the connection is not enough if
+// a follower has forwarded the pop. It does not wait for the leader's answer.
 func (r *receive) supersedePop(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), brokers.PingTime)
-	defer cancel()
+	if r.push == nil || r.lite { // their pops have no numbers
+		return
+	}
 	req := brokers.Command(protocol.CodePollingInfo, &protocol.PollingInfoHeader{
 		ConsumerGroup: r.header.ConsumerGroup,
 		Topic:         r.header.Topic,
@@ -35,7 +36,12 @@ func (r *receive) supersedePop(ctx context.Context) {
 	}, nil)
 	req.Ext = r.appendNumber(req.Ext)
 	req.Ext = req.Ext.Set(protocol.FieldAttemptID, r.header.AttemptID)
-	_, _ = r.consumer.Brokers.Invoke(ctx, r.broker, req) // after a failure, the pop's messages wait for their leases
+
+	r.consumer.service.superseding.Go(func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), brokers.PingTime)
+		defer cancel()
+		_, _ = r.consumer.Brokers.Invoke(ctx, r.broker, req) // after a failure, the pop goes on until its poll ends
+	})
 }
 
 // Drain waits until the pops of all cancelled receives are superseded. Call it after the last receive has returned. A

@@ -1,0 +1,151 @@
+package proxy
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+
+	"github.com/raftmq/raftmq/internal/topicattr"
+	"github.com/raftmq/raftmq/proxy/internal/consume"
+	"github.com/raftmq/raftmq/remoting/protocol"
+)
+
+// beginPoll lets req wait at the broker. The channel gets the status of its answer.
+func beginPoll(client context.Context, proxy pb.MessagingServiceClient, req *pb.ReceiveMessageRequest) <-chan pb.Code {
+	ended := make(chan pb.Code, 1)
+	go func() {
+		code, _ := pollAsJava(client, proxy, req)
+		ended <- code
+	}()
+	pass(time.Second)
+	return ended
+}
+
+func (c *cluster) sayGoodbye(client context.Context, proxy pb.MessagingServiceClient) {
+	_, err := proxy.NotifyClientTermination(client, &pb.NotifyClientTerminationRequest{Group: groupG})
+	c.sim.Must(err)
+}
+
+// wantFirstDelivery checks that a new instance gets one message at once, which no other has had.
+func (c *cluster) wantFirstDelivery(member int) {
+	c.t.Helper()
+	got := c.receiveThrough(as(c.t.Context(), "new"), member, pushReceive(1))
+	if len(got) != 1 || got[0].SystemProperties.GetDeliveryAttempt() != 1 {
+		c.t.Errorf("the next receive gets %v", got)
+	}
+}
+
+func TestAGoodbyeEndsOnlyTheOwnReceivesOfOldJava(t *testing.T) {
+	for _, kind := range []string{"unordered", "ordered", "broadcasting", "no attempt"} {
+		t.Run(kind, func(t *testing.T) {
+			bubble(t, 3, func(t *testing.T, c *cluster) {
+				c.createGroup(kind == "ordered", 16, "T")
+				req := pushReceive(1)
+				switch kind {
+				case "broadcasting":
+					group := protocol.DefaultSubscriptionGroupConfig("g")
+					group.Attributes = map[string]string{"+" + topicattr.AttributeMessageModel: topicattr.Broadcasting}
+					c.sim.Must(c.admin.Admin().CreateGroup(c.sim.Ctx, "c", group))
+				case "no attempt":
+					req.AttemptId = nil
+				}
+				proxy := c.dial((c.leader() + 1) % 3)
+				staying, leaving := asStockClient(t, "JAVA", "5.0.7"), asStockClient(t, "JAVA", "5.0.7")
+				other := beginPoll(staying, proxy, pushReceive(1)) // it is parked first
+				own := beginPoll(leaving, proxy, req)
+				if len(own) > 0 {
+					t.Fatal("the receive has not waited for a message")
+				}
+
+				c.sayGoodbye(leaving, proxy)
+				left := time.Now()
+				if code, late := <-own, time.Since(left).Round(time.Second); code != pb.Code_MESSAGE_NOT_FOUND || late != 0 {
+					t.Errorf("the receive ends with %v, %v after the good-bye", code, late)
+				}
+				pass(time.Second)
+				if len(other) > 0 {
+					t.Errorf("the receive of another instance ends with %v", <-other)
+				}
+			})
+		})
+	}
+}
+
+func TestOldJavaLeavesNoPopBehindWhenItHasClosed(t *testing.T) {
+	for name, event := range map[string]func(c *cluster, follower int){
+		"the proxy stops":      func(c *cluster, follower int) { c.members[follower].stopProxy() },
+		"the proxy is cut off": func(c *cluster, follower int) { c.net.Isolate(hostOf(follower)) },
+	} {
+		for _, ordered := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s/ordered %v", name, ordered), func(t *testing.T) {
+				bubble(t, 3, func(t *testing.T, c *cluster) {
+					defer c.net.HealAll()
+					c.createGroup(ordered, 16, "T")
+					leader := c.leader()
+					follower := (leader + 1) % 3
+					java, proxy := asStockClient(t, "JAVA", "5.0.7"), c.dial(follower)
+					ended := beginPoll(java, proxy, pushReceive(1))
+					c.sayGoodbye(java, proxy)
+					<-ended
+
+					event(c, follower)
+					pass(500 * time.Millisecond)
+					send(t, c.dial(leader), newMessage("T", "a"), pb.Code_OK)
+					c.wantFirstDelivery(leader)
+				})
+			})
+		}
+	}
+}
+
+func TestAConsumerGroupThatIsDeletedAfterOldJavaHasClosedStaysDeleted(t *testing.T) {
+	bubble(t, 3, func(t *testing.T, c *cluster) {
+		c.createGroup(false, 16, "T")
+		leader := c.leader()
+		java, proxy := asStockClient(t, "JAVA", "5.0.7"), c.dial((leader+1)%3)
+		ended := beginPoll(java, proxy, pushReceive(1))
+		c.sayGoodbye(java, proxy)
+		<-ended
+
+		c.sim.Must(c.admin.Admin().DeleteGroup(c.sim.Ctx, "", "g", true))
+		c.sim.Nodes[leader].Crash() // a pop that is still parked would be repeated
+		pass(consume.PollMax)
+		if c.sim.Groups[0].Leader().Broker().State().Group("g") != nil {
+			t.Error("the deleted consumer group is back")
+		}
+	})
+}
+
+// The leader leases an ordered message, and dies before its answer arrives.
+func TestALostAnswerIsRecoveredWheneverTheClientSaysGoodbye(t *testing.T) {
+	const crash = time.Second // after the first receive has begun to wait
+	for _, version := range []string{"5.0.7", "5.2.2"} {
+		for _, goodbye := range []time.Duration{0, crash - 50*time.Millisecond, crash + 10*time.Millisecond, crash + 500*time.Millisecond, 2 * crash} {
+			t.Run(fmt.Sprintf("%s/%v", version, goodbye), func(t *testing.T) {
+				bubble(t, 3, func(t *testing.T, c *cluster) {
+					defer c.net.HealAll()
+					c.createGroup(true, 16, "T")
+					leader := c.leader()
+					java, proxy := asStockClient(t, "JAVA", version), c.ownProxy(c.sim.Ctx)
+					beginPoll(java, proxy, pushReceive(1))
+					go func() {
+						pass(goodbye)
+						c.sayGoodbye(java, proxy)
+					}()
+
+					pass(crash - 100*time.Millisecond)
+					c.net.Cut(hostOf(leader), "10.0.2.1")
+					send(t, c.dial(leader), newMessage("T", "a"), pb.Code_OK)
+					pass(100 * time.Millisecond)
+					c.sim.Nodes[leader].Crash()
+					pass(consume.PollMax)
+
+					c.wantFirstDelivery((leader + 1) % 3)
+				})
+			})
+		}
+	}
+}
