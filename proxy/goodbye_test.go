@@ -10,6 +10,7 @@ import (
 
 	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/proxy/internal/consume"
+	"github.com/raftmq/raftmq/proxy/internal/session"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -38,6 +39,7 @@ func (c *cluster) wantFirstDelivery(member int) {
 	}
 }
 
+// Java up to 5.0.7 waits for its open receives when it shuts down, and its listeners stand still meanwhile.
 func TestAGoodbyeEndsOnlyTheOwnReceivesOfOldJava(t *testing.T) {
 	for _, kind := range []string{"unordered", "ordered", "broadcasting", "no attempt"} {
 		t.Run(kind, func(t *testing.T) {
@@ -119,31 +121,36 @@ func TestAConsumerGroupThatIsDeletedAfterOldJavaHasClosedStaysDeleted(t *testing
 	})
 }
 
-// The leader leases an ordered message, and dies before its answer arrives.
+// The leader leases an ordered message, and is cut off before its answer arrives. A proxy repeats the pop with a new
+// number, and a follower forwards it again with the old one.
 func TestALostAnswerIsRecoveredWheneverTheClientSaysGoodbye(t *testing.T) {
-	const crash = time.Second // after the first receive has begun to wait
-	for _, version := range []string{"5.0.7", "5.2.2"} {
-		for _, goodbye := range []time.Duration{0, crash - 50*time.Millisecond, crash + 10*time.Millisecond, crash + 500*time.Millisecond, 2 * crash} {
-			t.Run(fmt.Sprintf("%s/%v", version, goodbye), func(t *testing.T) {
+	const ms = time.Millisecond
+	for _, via := range []string{"own proxy", "follower"} {
+		for _, goodbye := range []time.Duration{0, 600 * ms, 1500 * ms, 2500 * ms, 3500 * ms} {
+			t.Run(fmt.Sprintf("%s/%v", via, goodbye), func(t *testing.T) {
 				bubble(t, 3, func(t *testing.T, c *cluster) {
 					defer c.net.HealAll()
 					c.createGroup(true, 16, "T")
 					leader := c.leader()
-					java, proxy := asStockClient(t, "JAVA", version), c.ownProxy(c.sim.Ctx)
+					follower := (leader + 1) % 3
+					proxy, host := c.dial(follower), hostOf(follower)
+					if via == "own proxy" {
+						proxy, host = c.ownProxy(c.sim.Ctx), "10.0.2.1"
+					}
+					java := asStockClient(t, "JAVA", "5.0.7")
 					beginPoll(java, proxy, pushReceive(1))
-					go func() {
-						pass(goodbye)
-						c.sayGoodbye(java, proxy)
-					}()
 
-					pass(crash - 100*time.Millisecond)
-					c.net.Cut(hostOf(leader), "10.0.2.1")
+					c.net.Cut(hostOf(leader), host)
 					send(t, c.dial(leader), newMessage("T", "a"), pb.Code_OK)
-					pass(100 * time.Millisecond)
-					c.sim.Nodes[leader].Crash()
-					pass(consume.PollMax)
+					pass(100 * ms)
+					c.net.Isolate(hostOf(leader))
+					pass(goodbye)
+					c.sayGoodbye(java, proxy)
 
-					c.wantFirstDelivery((leader + 1) % 3)
+					pass(session.SilenceMax + consume.PollMax) // the message may have been delivered before the good-bye
+					if got := c.receiveThrough(as(t.Context(), "new"), follower, pushReceive(1)); len(got) != 1 {
+						t.Errorf("the next receive gets %v", got)
+					}
 				})
 			})
 		}

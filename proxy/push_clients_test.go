@@ -89,7 +89,6 @@ func TestOrderedMessagesWaitForAClientThatWorksAfterItsGoodbye(t *testing.T) {
 	}
 }
 
-// Java up to 5.0.7 waits for its open receives when it shuts down, and its listeners stand still meanwhile.
 func TestNodeGetsTheRetryDelaysOfItsGroupThroughAnyMember(t *testing.T) {
 	const listed = `{"type":"CUSTOMIZED","customizedRetryPolicy":{"next":[1000,30000]}}`
 	for _, tt := range []struct {

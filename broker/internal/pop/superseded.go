@@ -132,7 +132,11 @@ func (h *handler) supersede(r *rpc.Request, g *state.Group, t *state.Topic) erro
 	if wq == nil {
 		return raftlog.ErrNotLeader
 	}
+	series, _ := r.Ext.Get(protocol.FieldSeries)
 	wq.expireIf(func(parked *request) bool {
+		if parked.series != series { // thousands may be parked, and Apply can wait for wq.mu
+			return false
+		}
 		isSuperseded, _ := h.latest.note(of, parked.rpc.Ext) // validate has checked the fields
 		return isSuperseded
 	})

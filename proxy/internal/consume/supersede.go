@@ -9,6 +9,9 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
+// numbersPops reports whether the pops of the receive can be superseded.
+func (r *receive) numbersPops() bool { return r.push != nil && !r.lite }
+
 // appendNumber adds the fields with which a request supersedes the earlier pops of its assignment.
 func (r *receive) appendNumber(ext protocol.Fields) protocol.Fields {
 	type source struct {
@@ -23,12 +26,9 @@ func (r *receive) appendNumber(ext protocol.Fields) protocol.Fields {
 	)
 }
 
-// supersedePop has the leader end the pop of a push consumer without messages. Closing the connection is not enough if
-// a follower has forwarded the pop. It does not wait for the leader's answer.
+// supersedePop has the leader end the numbered pop of the receive without messages. Closing the connection is not
+// enough if a follower has forwarded the pop. It does not wait for the leader's answer.
 func (r *receive) supersedePop(ctx context.Context) {
-	if r.push == nil || r.lite { // their pops have no numbers
-		return
-	}
 	req := brokers.Command(protocol.CodePollingInfo, &protocol.PollingInfoHeader{
 		ConsumerGroup: r.header.ConsumerGroup,
 		Topic:         r.header.Topic,
