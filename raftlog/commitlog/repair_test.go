@@ -161,10 +161,15 @@ func TestACrashOrAFailureDuringARepairDamagesNothingElse(t *testing.T) {
 		pos = flip(t, l, m, index, 100)
 	}
 
+	f, err := l.findIndex(24)
+	must(t, err)
+	segment := f.seg.name // the keeper writes other files meanwhile
+	f.seg.release()
+
 	var crashed []*vfs.Mem
 	random := rand.New(rand.NewPCG(1, 2))
 	remove := m.AddHook(func(op *vfs.Op) error {
-		if op.Kind == vfs.OpWrite || op.Kind == vfs.OpSync {
+		if op.Path == segment && op.Changes() {
 			for range 8 {
 				crashed = append(crashed, m.CrashClone(random))
 			}
@@ -173,6 +178,9 @@ func TestACrashOrAFailureDuringARepairDamagesNothingElse(t *testing.T) {
 	})
 	must(t, repair(l, pos, peer))
 	remove()
+	if len(crashed) == 0 {
+		t.Fatal("the repair has not changed the segment")
+	}
 	o.FS = m.CrashClone(nil)
 	durable := mustOpen(t, o)
 	defer durable.Close()
@@ -192,8 +200,8 @@ func TestACrashOrAFailureDuringARepairDamagesNothingElse(t *testing.T) {
 		must(t, again.Close())
 	}
 
-	m.FailNth(0, func(op vfs.Op) bool { return op.Kind == vfs.OpSync }, syscall.EIO)
-	if err := repair(l, flip(t, l, m, 30, 60), peer); !errors.Is(err, ErrFailed) || l.Err() == nil {
+	m.FailNth(0, func(op vfs.Op) bool { return op.Path == segment && op.Kind == vfs.OpSync }, syscall.EIO)
+	if err := repair(l, flip(t, l, m, 24, 60), peer); !errors.Is(err, ErrFailed) || l.Err() == nil {
 		t.Errorf("a failed fsync is not final: %v", err)
 	}
 }
