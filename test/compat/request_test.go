@@ -14,8 +14,8 @@ import (
 )
 
 // respond starts a consumer that answers each request of a topic with its own body and an exclamation mark. before is
-// called before each reply.
-func (c *cluster) respond(t *testing.T, topic string, before func()) {
+// called with the request's body before each reply.
+func (c *cluster) respond(t *testing.T, topic string, before func(request string)) {
 	t.Helper()
 	as := c.subscriber.credentials()
 	p := c.newProducer(t, producer.WithCredentials(as))
@@ -37,7 +37,7 @@ func (c *cluster) respond(t *testing.T, topic string, before func()) {
 					continue
 				}
 				reply.Body = append(m.Body, '!') // the function above takes a body and leaves it out
-				before()
+				before(string(m.Body))
 				if _, err := p.SendSync(ctx, reply); err != nil {
 					t.Logf("reply to %q: %v", m.Body, err) // who asks sees that none comes
 				}
@@ -65,6 +65,15 @@ func ask(t *testing.T, p rocketmq.Producer, topic, text string, within time.Dura
 	return err
 }
 
+// newRequester returns a producer that has got a reply. Brokers know a requester by its heartbeats. Go sends the first
+// a second after its start, and only to the brokers of the topics that it has used by then. The next comes 30 s later.
+func (c *cluster) newRequester(t *testing.T, topic string) rocketmq.Producer {
+	t.Helper()
+	p := c.newProducer(t)
+	eventually(t, routePoll, func() error { return ask(t, p, topic, "hello", 3*time.Second) })
+	return p
+}
+
 func TestRequestAndReply(t *testing.T) {
 	t.Parallel()
 	shared.requestAndReply(t)
@@ -72,8 +81,8 @@ func TestRequestAndReply(t *testing.T) {
 
 func (c *cluster) requestAndReply(t *testing.T) {
 	topic := c.newTopic(t, 2)
-	c.respond(t, topic, func() {})
-	p := c.newProducer(t)
+	c.respond(t, topic, func(string) {})
+	p := c.newRequester(t, topic)
 	for i := range 10 {
 		if err := ask(t, p, topic, fmt.Sprint("ask-", i), catchUp); err != nil {
 			t.Error(err)
@@ -91,8 +100,12 @@ func TestReplyWhileTheLeaderDies(t *testing.T) {
 func replyWhileTheLeaderDies(t *testing.T, c *ownCluster) {
 	topic := c.newTopic(t, 2)
 	leader, die := c.node(0), sync.Once{}
-	c.respond(t, topic, func() { die.Do(func() { c.kill(leader) }) })
-	p := c.newProducer(t)
+	c.respond(t, topic, func(request string) {
+		if request == "first" {
+			die.Do(func() { c.kill(leader) })
+		}
+	})
+	p := c.newRequester(t, topic)
 	began := time.Now()
 	if err := ask(t, p, topic, "first", settle); err != nil {
 		t.Error(err)
