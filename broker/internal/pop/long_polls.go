@@ -107,6 +107,13 @@ func (lp *longPolls) waitQueueOf(name groupTopic) *waitQueue {
 	return wq
 }
 
+// findWaitQueue returns the wait queue for name, or nil if there is none.
+func (lp *longPolls) findWaitQueue(name groupTopic) *waitQueue {
+	lp.mu.Lock()
+	defer lp.mu.Unlock()
+	return lp.waitQueues[name]
+}
+
 // reset drops all wait queues and all per-queue state, which another leader's leases would make stale. lp.mu must be
 // held once lp is in use.
 func (lp *longPolls) reset() {

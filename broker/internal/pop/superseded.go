@@ -11,7 +11,6 @@ import (
 	"github.com/raftmq/raftmq/broker/internal/broadcast"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state"
-	"github.com/raftmq/raftmq/raftlog"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
@@ -128,9 +127,9 @@ func (h *handler) supersede(r *rpc.Request, g *state.Group, t *state.Topic) erro
 	if err != nil {
 		return nil // a sender that cannot pop has no parked pop
 	}
-	wq := h.polls.waitQueueOf(groupTopic{reader, t.Name})
+	wq := h.polls.findWaitQueue(groupTopic{reader, t.Name})
 	if wq == nil {
-		return raftlog.ErrNotLeader
+		return nil
 	}
 	series, _ := r.Ext.Get(protocol.FieldSeries)
 	wq.expireIf(func(parked *request) bool {

@@ -5,6 +5,8 @@ import (
 
 	"github.com/raftmq/raftmq/broker/access"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
+	"github.com/raftmq/raftmq/broker/state"
+	"github.com/raftmq/raftmq/internal/topicattr"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
@@ -93,6 +95,19 @@ func TestOnlyALaterRequestForTheSameReceiveAbandonsAPop(t *testing.T) {
 		if got := latest.isAbandoned(of, tt.own); got != tt.isAbandoned {
 			t.Errorf("%s: abandoned is %v", name, got)
 		}
+	}
+}
+
+// The sender chooses the instance id, and only a pop is checked against the limit on instances.
+func TestSupersedingKeepsNothingForAnInstanceWithoutPops(t *testing.T) {
+	h := &handler{latest: newLatestPops(), polls: &longPolls{isLeader: true, queueTable: &queueTable{}}}
+	h.polls.reset()
+	group := &state.Group{Name: "billing", Attributes: map[string]string{topicattr.AttributeMessageModel: topicattr.Broadcasting}}
+	r := &rpc.Request{Request: &remoting.Request{}}
+	r.Ext = numbered("1", "1").Set(protocol.FieldInstance, "unknown")
+
+	if err := h.supersede(r, group, &state.Topic{Name: "orders"}); err != nil || len(h.polls.waitQueues) > 0 {
+		t.Errorf("the leader has %d wait queues, with error %v", len(h.polls.waitQueues), err)
 	}
 }
 
