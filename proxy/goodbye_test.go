@@ -56,6 +56,8 @@ func TestAGoodbyeEndsOnlyTheOwnReceivesOfOldJava(t *testing.T) {
 				}
 				proxy := c.dial((c.leader() + 1) % 3)
 				staying, leaving := asStockClient(t, "JAVA", "5.0.7"), asStockClient(t, "JAVA", "5.0.7")
+				_, err := proxy.Heartbeat(leaving, &pb.HeartbeatRequest{Group: groupG, ClientType: pb.ClientType_PUSH_CONSUMER})
+				c.sim.Must(err)
 				other := beginPoll(staying, proxy, pushReceive(1)) // it is parked first
 				own := beginPoll(leaving, proxy, req)
 				if len(own) > 0 {
@@ -114,6 +116,22 @@ func TestAConsumerGroupThatIsDeletedAfterOldJavaHasClosedStaysDeleted(t *testing
 
 		c.sim.Must(c.admin.Admin().DeleteGroup(c.sim.Ctx, "", "g", true))
 		c.sim.Nodes[leader].Crash() // a pop that is still parked would be repeated
+		pass(consume.PollMax)
+		if c.sim.Groups[0].Leader().Broker().State().Group("g") != nil {
+			t.Error("the deleted consumer group is back")
+		}
+	})
+}
+
+func TestAGoodbyeDoesNotBringBackADeletedConsumerGroup(t *testing.T) {
+	bubble(t, 3, func(t *testing.T, c *cluster) {
+		c.createGroup(true, 16, "T")
+		java, proxy := asStockClient(t, "JAVA", "5.0.7"), c.dial((c.leader()+1)%3)
+		ended := beginPoll(java, proxy, pushReceive(1))
+		c.sim.Must(c.admin.Admin().DeleteGroup(c.sim.Ctx, "", "g", true))
+		c.sayGoodbye(java, proxy)
+		<-ended
+
 		pass(consume.PollMax)
 		if c.sim.Groups[0].Leader().Broker().State().Group("g") != nil {
 			t.Error("the deleted consumer group is back")

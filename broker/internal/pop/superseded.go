@@ -113,14 +113,13 @@ func (l *latestPops) isAbandoned(of groupTopic, ext protocol.Fields) bool {
 	return isKnown && pop.isBefore(latest) && pop.sharesReceive(latest)
 }
 
-// supersede serves the numbers of a POLLING_INFO, with which a proxy ends a pop. If that pop is parked, it is answered
-// at once.
+// supersede serves the numbers of a POLLING_INFO, with which a proxy ends a pop. The parked pops of its series are
+// answered at once, whatever their sequence.
 func (h *handler) supersede(r *rpc.Request, g *state.Group, t *state.Topic) error {
 	if !isNumbered(r.Ext) {
 		return nil
 	}
-	of := groupTopic{g.Name, t.Name}
-	if _, err := h.latest.note(of, r.Ext); err != nil {
+	if _, err := h.latest.note(groupTopic{g.Name, t.Name}, r.Ext); err != nil {
 		return err
 	}
 	reader, err := broadcast.Reader(r, g)
@@ -132,13 +131,7 @@ func (h *handler) supersede(r *rpc.Request, g *state.Group, t *state.Topic) erro
 		return nil
 	}
 	series, _ := r.Ext.Get(protocol.FieldSeries)
-	wq.expireIf(func(parked *request) bool {
-		if parked.series != series { // thousands may be parked, and Apply can wait for wq.mu
-			return false
-		}
-		isSuperseded, _ := h.latest.note(of, parked.rpc.Ext) // validate has checked the fields
-		return isSuperseded
-	})
+	wq.expireIf(func(parked *request) bool { return parked.series == series })
 	return nil
 }
 

@@ -12,29 +12,38 @@ import (
 // numbersPops reports whether the pops of the receive can be superseded.
 func (r *receive) numbersPops() bool { return r.push != nil && !r.lite }
 
-// appendNumber adds the fields with which a request supersedes the earlier pops of its assignment.
-func (r *receive) appendNumber(ext protocol.Fields) protocol.Fields {
+// nextSequence returns a number above those of all earlier pops. The first is 1.
+func (r *receive) nextSequence() uint64 { return r.consumer.service.pops.Add(1) }
+
+// appendNumber adds the fields with which a request supersedes the pops of its assignment that have a lower sequence.
+func (r *receive) appendNumber(ext protocol.Fields, sequence uint64) protocol.Fields {
 	type source struct {
 		client, group string
 		assignment    assignment
 	}
-	p := r.consumer.service
-	series := maphash.Comparable(p.seriesSeed, source{r.consumer.ID, r.push.group, r.push.assignment})
+	series := maphash.Comparable(r.consumer.service.seriesSeed, source{r.consumer.ID, r.push.group, r.push.assignment})
 	return append(ext,
 		protocol.Field{Key: protocol.FieldSeries, Value: strconv.FormatUint(series, 10)},
-		protocol.Field{Key: protocol.FieldSequence, Value: strconv.FormatUint(p.pops.Add(1), 10)},
+		protocol.Field{Key: protocol.FieldSequence, Value: strconv.FormatUint(sequence, 10)},
 	)
 }
 
 // supersedePop has the leader end the numbered pop of the receive without messages. Closing the connection is not
-// enough if a follower has forwarded the pop. It does not wait for the leader's answer.
-func (r *receive) supersedePop(ctx context.Context) {
+// enough if a follower has forwarded the pop.
+func (r *receive) supersedePop(ctx context.Context) { r.sendPollingInfo(ctx, r.nextSequence()) }
+
+// endWait has the leader answer the numbered pop of the receive now, if it is waiting for messages. It does not
+// supersede the pop, which may still be on its way to recover a lost answer.
+func (r *receive) endWait(ctx context.Context) { r.sendPollingInfo(ctx, 0) }
+
+// sendPollingInfo sends a numbered POLLING_INFO, and does not wait for the leader's answer.
+func (r *receive) sendPollingInfo(ctx context.Context, sequence uint64) {
 	req := brokers.Command(protocol.CodePollingInfo, &protocol.PollingInfoHeader{
 		ConsumerGroup: r.header.ConsumerGroup,
 		Topic:         r.header.Topic,
 		QueueID:       r.header.QueueID,
 	}, nil)
-	req.Ext = r.appendNumber(req.Ext)
+	req.Ext = r.appendNumber(req.Ext, sequence)
 	req.Ext = req.Ext.Set(protocol.FieldAttemptID, r.header.AttemptID)
 
 	r.consumer.service.superseding.Go(func() {
