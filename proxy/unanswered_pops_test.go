@@ -265,6 +265,36 @@ func TestAReceiveEitherFailsOrConfirmsItsPop(t *testing.T) {
 	}
 }
 
+// The leader leases an ordered message, and is cut off before its answer arrives. The follower forwards the pop again,
+// but by then the client is gone.
+func TestALostAnswerIsRecoveredForAClientThatIsKilledDuringAFailOver(t *testing.T) {
+	for language, version := range map[string]string{"JAVA": "5.0.7", "GO": "5.1.4"} {
+		t.Run(language, func(t *testing.T) {
+			bubble(t, 3, func(t *testing.T, c *cluster) {
+				defer c.net.HealAll()
+				c.createGroup(true, 16, "T")
+				leader := c.leader()
+				endpoint := (leader + 1) % 3
+				client, kill := context.WithCancel(asStockClient(t, language, version))
+				defer kill()
+				app := c.dialWithTelemetry(client, endpoint)
+				pass(time.Second)
+				beginPoll(client, app, pushReceive(1))
+
+				c.net.Cut(hostOf(leader), hostOf(endpoint))
+				send(t, c.dial(leader), newMessage("T", "a"), pb.Code_OK)
+				pass(100 * time.Millisecond)
+				c.net.Isolate(hostOf(leader))
+				pass(300 * time.Millisecond)
+				kill()
+
+				pass(10 * time.Second)
+				c.wantFirstDelivery((leader + 2) % 3)
+			})
+		})
+	}
+}
+
 func TestAFailOverFailsNoIdleReceive(t *testing.T) {
 	for _, ordered := range []bool{false, true} {
 		for _, after := range []time.Duration{time.Second, 15 * time.Second, 19600 * time.Millisecond, 19900 * time.Millisecond} {

@@ -2,6 +2,7 @@ package consume
 
 import (
 	"context"
+	"time"
 
 	"github.com/raftmq/raftmq/proxy/internal/brokers"
 	"github.com/raftmq/raftmq/remoting"
@@ -10,7 +11,7 @@ import (
 
 // A pop that repeats an attempt frees the messages of that attempt. One that is only late must not, and the leader
 // cannot tell them apart. So the pops of every push consumer are unconfirmed (protocol.FieldUnconfirmed) until the
-// leader asks, and a receive that has ended confirms none.
+// leader asks, and none is confirmed once the client may have repeated its attempt.
 
 // isUnconfirmed reports whether the pops of the receive may free no message.
 func (r *receive) isUnconfirmed() bool { return r.push != nil && !r.push.mayFreeMessages.Load() }
@@ -33,9 +34,20 @@ func needsConfirmation(resp *remoting.Command) bool {
 	return ok
 }
 
-// confirm lets the further pops of the receive free messages. If it returns an error, wanted has ended, and no further
-// pop may be sent. The check comes last, because a receive that has ended may have failed already.
+// confirm lets the further pops of the receive free messages. If it returns an error, the client may have repeated its
+// attempt, and no further pop may be sent. The check comes last, because a receive that has ended may have failed
+// already.
 func (r *receive) confirm(wanted context.Context) error {
 	r.push.mayFreeMessages.Store(true)
+	if r.repeatsOnlyAtDeadline() && time.Now().Before(r.answerBy) {
+		return nil
+	}
 	return wanted.Err()
+}
+
+// repeatsOnlyAtDeadline reports whether the client is known to name a new attempt if its receive ends early. A
+// balancer's own timeout could pass for the deadline.
+func (r *receive) repeatsOnlyAtDeadline() bool {
+	traits := r.consumer.traits
+	return traits.attempts == newAttempt && !traits.isGuessed && r.push.isDirect()
 }
