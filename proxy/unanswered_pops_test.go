@@ -295,6 +295,36 @@ func TestALostAnswerIsRecoveredForAClientThatIsKilledDuringAFailOver(t *testing.
 	}
 }
 
+// The receive has been answered without a message when the leader asks for confirmation, and the client has named a new
+// attempt.
+func TestALostAnswerIsRecoveredJustAfterItsReceiveHasEnded(t *testing.T) {
+	for _, ordered := range []bool{false, true} {
+		t.Run(fmt.Sprintf("ordered:%v", ordered), func(t *testing.T) {
+			bubble(t, 3, func(t *testing.T, c *cluster) {
+				c.createGroup(ordered, 16, "T")
+				leader := c.leader()
+				endpoint := (leader + 1) % 3
+				java := asStockClient(t, "JAVA", "5.0.7")
+				app := c.dialWithTelemetry(java, endpoint)
+				pass(time.Second)
+				delivered := make(chan time.Time)
+				go func() { delivered <- firstDelivery(java, app) }()
+
+				pass(javaPoll - time.Second)
+				c.net.Cut(hostOf(leader), hostOf(endpoint))
+				send(t, c.dial(leader), newMessage("T", "a"), pb.Code_OK)
+				pass(javaDeadline - javaPoll + time.Second)
+				c.net.HealAll()
+
+				healed := time.Now()
+				if wait := (<-delivered).Sub(healed); wait > 5*time.Second {
+					t.Errorf("the message arrives %v after the end of the cut", wait)
+				}
+			})
+		})
+	}
+}
+
 func TestAFailOverFailsNoIdleReceive(t *testing.T) {
 	for _, ordered := range []bool{false, true} {
 		for _, after := range []time.Duration{time.Second, 15 * time.Second, 19600 * time.Millisecond, 19900 * time.Millisecond} {

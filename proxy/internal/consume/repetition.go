@@ -39,15 +39,34 @@ func needsConfirmation(resp *remoting.Command) bool {
 // already.
 func (r *receive) confirm(wanted context.Context) error {
 	r.push.mayFreeMessages.Store(true)
-	if r.repeatsOnlyAtDeadline() && time.Now().Before(r.answerBy) {
-		return nil
+	if err := wanted.Err(); err != nil && r.mayHaveBeenRepeated() {
+		return err
 	}
-	return wanted.Err()
+	return nil
 }
 
-// repeatsOnlyAtDeadline reports whether the client is known to name a new attempt if its receive ends early. A
-// balancer's own timeout could pass for the deadline.
-func (r *receive) repeatsOnlyAtDeadline() bool {
-	traits := r.consumer.traits
-	return traits.attempts == newAttempt && !traits.isGuessed && r.push.isDirect()
+// mayHaveBeenRepeated reports whether the client may have named the attempt of an ended receive again. Some clients do
+// that only after their deadline. On their own connection, the repetition would then have come here.
+func (r *receive) mayHaveBeenRepeated() bool {
+	if r.consumer.traits.attempts != newAttempt || r.consumer.leases.renewals.hasRepetition(r.push) {
+		return true
+	}
+	return !r.push.isDirect() && !time.Now().Before(r.answerBy)
+}
+
+// hasRepetition reports whether another receive with the attempt of a is under way, or has got messages that are held.
+func (r *renewals) hasRepetition(a *pushAnswer) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for other := range r.receives {
+		if other != a && other.attempt == a.attempt {
+			return true
+		}
+	}
+	for _, of := range r.held {
+		if of.answer.attempt == a.attempt {
+			return true
+		}
+	}
+	return false
 }
