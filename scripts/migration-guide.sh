@@ -299,8 +299,9 @@ lacks raftmq_migrate raftmq group list || fail "progress groups are left"
 
 step "The command for giving up works on RocketMQ"
 await at_old mqadmin updateSubGroup -c DefaultCluster -g raftmq_migrate
-follow 'Give up' 1
-lacks 'raftmq_migrate ' at_old group list || fail "the consumer group of the copy is left"
+# RocketMQ creates the consumer group again when one of the last long polls of the copy ends.
+gives_up() { follow 'Give up' 1 && lacks 'raftmq_migrate ' at_old group list; }
+await gives_up
 for server in $brokers namesrv; do stop $server KILL; done
 
 step "The applications are secured"
