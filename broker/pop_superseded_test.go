@@ -45,3 +45,19 @@ func TestAPopThatIsSupersededWhileItsLeasesAreCommitted(t *testing.T) {
 		}
 	}
 }
+
+// The pops name different attempts, so leases that the late one took would not be cancelled.
+func TestAPopThatArrivesAfterALaterOneTakesNoMessage(t *testing.T) {
+	for _, ordered := range []bool{false, true} {
+		t.Run(fmt.Sprintf("ordered:%v", ordered), func(t *testing.T) {
+			three(t, func(t *testing.T, g *testGroup, leader int) {
+				g.send(leader, "T", 0, "", "creates the offsets", protocol.Success)
+				g.ack(leader, "g", "T", g.pop(leader, numberedPop(ordered, 2, "x"))[0], protocol.Success)
+				g.send(leader, "T", 0, "", "a", protocol.Success)
+
+				g.wantPopped("the late pop", g.pop(leader, numberedPop(ordered, 1, "w")), "")
+				g.wantPopped("the next pop", g.pop(leader, numberedPop(ordered, 3, "y")), "a/0")
+			})
+		})
+	}
+}

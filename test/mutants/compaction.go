@@ -45,7 +45,7 @@ var compactionMutants = []mutant{
 	{
 		name: "long-interval-of-survivors", what: "a burst of sends to a compacted topic makes an interval that a full disk has no room to empty",
 		file: "broker/internal/ingest/interval.go", is: "r.Topic.Compacted() || ", becomes: "",
-		pkg: "test/tier", test: "TestCompactionFreesAFullDisk",
+		pkg: "test/tier", test: "TestCopiesOfSurvivorsMakeNoLongInterval",
 	},
 	{
 		name: "long-interval-of-copies", what: "copies of survivors make an interval that a full disk has no room to empty",

@@ -25,7 +25,7 @@ var grpcMutants = []mutant{
 	{
 		name: "grpc-abandoned-pop", what: "a pop that its proxy has given up takes messages",
 		file: "broker/internal/pop/superseded.go", is: "return true, nil", becomes: "return false, nil",
-		pkg: "proxy", test: "TestAPopThatItsProxyHasGivenUpTakesNoMessage",
+		pkg: "broker", test: "TestAPopThatArrivesAfterALaterOneTakesNoMessage",
 	},
 	{
 		name: "grpc-first-copy", what: "the first copy of a pop that is forwarded again takes messages",
@@ -34,7 +34,7 @@ var grpcMutants = []mutant{
 	},
 	{
 		name: "grpc-late-pop", what: "a pop that has waited in a partition frees the messages of its repetition",
-		file: "proxy/internal/consume/repetition.go", is: "return wanted.Err()", becomes: "return nil",
+		file: "proxy/internal/consume/repetition.go", is: "&& r.mayHaveBeenRepeated()", becomes: "&& false",
 		pkg: "proxy", test: "TestAPopThatWaitsInACutFreesNoMessageOfALaterReceive",
 	},
 	{

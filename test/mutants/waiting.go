@@ -20,7 +20,7 @@ var waitingMutants = []mutant{
 	{
 		name: "no-headroom", what: "sends take the disk space that copies of waiting messages need",
 		file: "broker/internal/ingest/headroom.go", is: "if copiesAreDue || takesRoomOfCopies {", becomes: "if false && (copiesAreDue || takesRoomOfCopies) {",
-		pkg: "broker", test: "TestADiskThatWaitingMessagesHaveFilledEmptiesAgain",
+		pkg: "test/tier", test: "TestPendingMessagesLeaveADiskThatABurstHasFilled",
 	},
 	{
 		name: "long-interval-of-pending", what: "a burst of delayed messages makes an interval that a full disk has no room to empty",
