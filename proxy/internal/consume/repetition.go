@@ -46,7 +46,7 @@ func (r *receive) confirm(wanted context.Context) error {
 }
 
 // mayHaveBeenRepeated reports whether the client may have named the attempt of an ended receive again. Some clients do
-// that only after their deadline. On their own connection, the repetition would then have come here.
+// that only after their deadline. On their own connection, only a repetition at this proxy counts.
 func (r *receive) mayHaveBeenRepeated() bool {
 	if r.consumer.traits.attempts != newAttempt || r.consumer.leases.renewals.hasRepetition(r.push) {
 		return true
