@@ -57,9 +57,10 @@ type waitQueue struct {
 
 	mu         sync.Mutex
 	waiting    map[waitKey][]*request
-	queues     []*queue  // those of the topic, then those of the group's retry topic
-	topicIDs   [2]uint32 // the ids of the topic and the retry topic
-	woken      bool      // serveWaiters has to run (again)
+	numbered   seriesIndex // of waiting
+	queues     []*queue    // those of the topic, then those of the group's retry topic
+	topicIDs   [2]uint32   // the ids of the topic and the retry topic
+	woken      bool        // serveWaiters has to run (again)
 	serving    bool
 	leaseTimer *time.Timer // wakes the wait queue when the next lease expires
 
@@ -186,6 +187,7 @@ func (wq *waitQueue) drain() (all []*request) {
 		}
 	}
 	clear(wq.waiting)
+	clear(wq.numbered)
 	if wq.leaseTimer != nil {
 		wq.leaseTimer.Stop()
 	}
@@ -286,6 +288,7 @@ func (lp *longPolls) enqueue(wq *waitQueue, req *request, left time.Duration) bo
 	wq.mu.Lock()
 	defer wq.mu.Unlock()
 	wq.waiting[req.waitKey()] = append(wq.waiting[req.waitKey()], req)
+	wq.numbered.add(req)
 	req.timer = time.AfterFunc(left, func() { lp.expire(req) }) // under wq.mu, so expire finds req however early it fires
 	return true
 }
@@ -300,6 +303,7 @@ func (wq *waitQueue) remove(req *request) bool {
 		return false
 	}
 	wq.setLocked(req.waitKey(), slices.Delete(waiting, at, at+1))
+	wq.numbered.remove(req)
 	return true
 }
 
@@ -320,16 +324,12 @@ func (lp *longPolls) expire(req *request) {
 	}
 }
 
-// expireIf ends the poll time of the parked requests that isOver selects. It calls isOver with wq.mu held.
-func (wq *waitQueue) expireIf(isOver func(*request) bool) {
+// expireSeries ends the poll time of the parked pops of a series.
+func (wq *waitQueue) expireSeries(series string) {
 	wq.mu.Lock()
 	defer wq.mu.Unlock()
-	for _, waiting := range wq.waiting {
-		for _, req := range waiting {
-			if isOver(req) {
-				req.timer.Reset(0)
-			}
-		}
+	for _, req := range wq.numbered[series] {
+		req.timer.Reset(0)
 	}
 }
 

@@ -77,3 +77,27 @@ func TestRefusedReceivesAreNotCounted(t *testing.T) {
 		t.Errorf("%d wait, counted as %d", len(waiting), p.waiting.Load())
 	}
 }
+
+func TestEndingASeriesAnswersItsPopsAndForgetsThem(t *testing.T) {
+	p, l := lineOfReceives(100)
+	all := []string{"1", "2", "1", ""}
+	came := make(chan *rpc.Request, len(all))
+	answered := receives(t, len(all), remoting.Limits{}, func(r *rpc.Request) { came <- r })
+	for _, series := range all {
+		p.park(&request{rpc: <-came, waitQueue: l, series: series, deadline: time.Now().Add(time.Hour)}, 0)
+	}
+
+	l.expireSeries("")
+	l.expireSeries("1")
+	for range 2 {
+		if resp := <-answered; resp == nil || resp.Code != protocol.PollingTimeout {
+			t.Fatalf("%+v", resp)
+		}
+	}
+	if len(l.numbered) != 1 || len(l.numbered["2"]) != 1 {
+		t.Errorf("the index has %v", l.numbered)
+	}
+	if waiting := l.drain(); len(waiting) != 2 || len(l.numbered) != 0 {
+		t.Errorf("%d wait, and the index has %v after them", len(waiting), l.numbered)
+	}
+}

@@ -1,6 +1,7 @@
 package pop
 
 import (
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -113,6 +114,29 @@ func (l *latestPops) isAbandoned(of groupTopic, ext protocol.Fields) bool {
 	return isKnown && pop.isBefore(latest) && pop.sharesReceive(latest)
 }
 
+// seriesIndex has parked pops by their protocol.FieldSeries. A proxy that stops ends all its pops, and a search for each
+// would take quadratic time. The zero value is ready.
+type seriesIndex map[string][]*request
+
+func (index *seriesIndex) add(req *request) {
+	if req.series == "" {
+		return
+	}
+	if *index == nil {
+		*index = seriesIndex{}
+	}
+	(*index)[req.series] = append((*index)[req.series], req)
+}
+
+func (index *seriesIndex) remove(req *request) {
+	others := slices.DeleteFunc((*index)[req.series], func(other *request) bool { return other == req })
+	if len(others) == 0 {
+		delete(*index, req.series)
+	} else {
+		(*index)[req.series] = others
+	}
+}
+
 // supersede serves the numbers of a POLLING_INFO, with which a proxy ends a pop. The parked pops of its series are
 // answered at once, whatever their sequence.
 func (h *handler) supersede(r *rpc.Request, g *state.Group, t *state.Topic) error {
@@ -131,7 +155,7 @@ func (h *handler) supersede(r *rpc.Request, g *state.Group, t *state.Topic) erro
 		return nil
 	}
 	series, _ := r.Ext.Get(protocol.FieldSeries)
-	wq.expireIf(func(parked *request) bool { return parked.series == series })
+	wq.expireSeries(series)
 	return nil
 }
 
