@@ -325,6 +325,51 @@ func TestALostAnswerIsRecoveredJustAfterItsReceiveHasEnded(t *testing.T) {
 	}
 }
 
+// The receive's answer is held up beyond the client's deadline, so the client repeats its attempt, at another proxy.
+// The first proxy learns nothing of that before its pop reaches the leader.
+func TestALatePopFreesNoMessageOfARepetitionAtAnotherProxy(t *testing.T) {
+	for language, version := range map[string]string{"JAVA": "5.0.7", "DOTNET": "5.2.1"} {
+		for _, ordered := range []bool{false, true} {
+			for _, cutAfterwards := range []time.Duration{200 * time.Millisecond, time.Second} {
+				t.Run(fmt.Sprintf("%s/ordered:%v/%v", language, ordered, cutAfterwards), func(t *testing.T) {
+					bubble(t, 3, func(t *testing.T, c *cluster) {
+						c.createGroup(ordered, 16, "T")
+						c.repeatAtAnotherProxy(t, asStockClient(t, language, version), cutAfterwards)
+					})
+				})
+			}
+		}
+	}
+}
+
+// repeatAtAnotherProxy lets a receive time out at a member that is cut off, and repeats it at another member.
+func (c *cluster) repeatAtAnotherProxy(t *testing.T, client context.Context, cutAfterwards time.Duration) {
+	leader := c.leader()
+	first, second := (leader+1)%3, (leader+2)%3
+	app, elsewhere := c.dialWithTelemetry(client, first), c.dialWithTelemetry(client, second)
+	pass(time.Second)
+	pollAsJava(client, app, pushReceive(1))
+
+	c.net.Cut(hostOf(first), hostOf(leader))
+	c.net.Cut(hostOf(first), hostOf(second))
+	time.AfterFunc(javaPoll, func() { c.net.Cut(appHost, hostOf(first)) })
+	req := pushReceive(1)
+	pollAsJava(client, app, req)
+	c.net.Heal(appHost, hostOf(first))
+
+	send(t, c.dial(leader), newMessage("T", "a"), pb.Code_OK)
+	pass(javaPause)
+	if code, messages := pollAsJava(client, elsewhere, req); messages != 1 {
+		t.Fatalf("the repetition gets %v and %d messages", code, messages)
+	}
+
+	pass(cutAfterwards)
+	c.net.HealAll()
+	if _, messages := pollAsJava(client, elsewhere, pushReceive(1)); messages > 0 {
+		t.Error("the message is delivered again while its job runs")
+	}
+}
+
 func TestAFailOverFailsNoIdleReceive(t *testing.T) {
 	for _, ordered := range []bool{false, true} {
 		for _, after := range []time.Duration{time.Second, 15 * time.Second, 19600 * time.Millisecond, 19900 * time.Millisecond} {

@@ -34,7 +34,7 @@ var grpcMutants = []mutant{
 	},
 	{
 		name: "grpc-late-pop", what: "a pop that has waited in a partition frees the messages of its repetition",
-		file: "proxy/internal/consume/repetition.go", is: "&& r.mayHaveBeenRepeated()", becomes: "&& false",
+		file: "proxy/internal/consume/repetition.go", is: "&& r.mayHaveBeenRepeated(ctx)", becomes: "&& false",
 		pkg: "proxy", test: "TestAPopThatWaitsInACutFreesNoMessageOfALaterReceive",
 	},
 	{

@@ -36,37 +36,69 @@ func needsConfirmation(resp *remoting.Command) bool {
 
 // confirm lets the further pops of the receive free messages. If it returns an error, the client may have repeated its
 // attempt, and no further pop may be sent. The check comes last, because a receive that has ended may have failed
-// already.
-func (r *receive) confirm(wanted context.Context) error {
+// already. It may wait until ctx ends.
+func (r *receive) confirm(ctx, wanted context.Context) error {
 	r.push.mayFreeMessages.Store(true)
-	if err := wanted.Err(); err != nil && r.mayHaveBeenRepeated() {
+	if err := wanted.Err(); err != nil && r.mayHaveBeenRepeated(ctx) {
 		return err
 	}
 	return nil
 }
 
 // mayHaveBeenRepeated reports whether the client may have named the attempt of an ended receive again. Some clients do
-// that only after their deadline. On their own connection, only a repetition at this proxy counts.
-func (r *receive) mayHaveBeenRepeated() bool {
-	if r.consumer.traits.attempts != newAttempt || r.consumer.leases.renewals.hasRepetition(r.push) {
+// that only after their deadline, and perhaps at another proxy. From then on, only their next receive on their own
+// connection speaks against it. A partition delays that receive too, so the answer waits for it until ctx ends.
+func (r *receive) mayHaveBeenRepeated(ctx context.Context) bool {
+	if r.consumer.traits.attempts != newAttempt {
 		return true
 	}
-	return !r.push.isDirect() && !time.Now().Before(r.answerBy)
+	for {
+		next, began := r.consumer.leases.renewals.sequelOf(r.push)
+		switch {
+		case next == repeated:
+			return true
+		case time.Now().Before(r.answerBy):
+			return false
+		case !r.push.isDirect():
+			return true
+		case next == movedOn:
+			return false
+		}
+
+		select {
+		case <-began:
+		case <-ctx.Done():
+			return true
+		}
+	}
 }
 
-// hasRepetition reports whether another receive with the attempt of a is under way, or has got messages that are held.
-func (r *renewals) hasRepetition(a *pushAnswer) bool {
+// sequel is what this proxy has seen a client do after a receive.
+type sequel int
+
+const (
+	noSequel sequel = iota
+	movedOn         // a receive with another attempt is under way for the same assignment, on the same connection
+	repeated        // a receive with the same attempt is under way, or has got messages that are held
+)
+
+// sequelOf returns the sequel of the receive for a. It may be another once began is closed.
+func (r *renewals) sequelOf(a *pushAnswer) (next sequel, began <-chan struct{}) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for other := range r.receives {
-		if other != a && other.attempt == a.attempt {
-			return true
-		}
-	}
 	for _, of := range r.held {
 		if of.answer.attempt == a.attempt {
-			return true
+			return repeated, nil
 		}
 	}
-	return false
+	for other := range r.receives {
+		switch {
+		case other == a:
+		case other.attempt == a.attempt:
+			return repeated, nil
+		case other.assignment == a.assignment && other.connection == a.connection:
+			next = movedOn
+		}
+	}
+	return next, r.began.next()
 }
