@@ -35,23 +35,38 @@ func TestOnlyAConfirmedPopFreesTheMessagesOfItsAttempt(t *testing.T) {
 		{"after the answer to a later attempt", true, answerALaterAttempt},
 		{"at a new leader", true, (*testGroup).replaceLeader},
 	} {
-		for _, isConfirmed := range []bool{false, true} {
-			t.Run(fmt.Sprintf("%s/confirmed:%v", tt.name, isConfirmed), func(t *testing.T) {
+		for _, confirmation := range []string{"none", "whole", "before the lease", "after the lease"} {
+			t.Run(fmt.Sprintf("%s/confirmation:%v", tt.name, confirmation), func(t *testing.T) {
 				three(t, func(t *testing.T, g *testGroup, leader int) {
 					g.send(leader, "T", 0, "", "a", protocol.Success)
+					began := time.Now()
 					held := g.pop(leader, unconfirmedPop(tt.ordered, "x"))
 					g.wantPopped("the first pop", held, "a/0")
 					leader = tt.between(g, leader)
+					g.pass(time.Second)
 
 					resp := g.call(leader, protocol.CodePopMessage, unconfirmedPop(tt.ordered, "x"), nil)
 					if !asksForConfirmation(resp) {
 						t.Fatalf("the unconfirmed pop gets %d %v", resp.Code, resp.Ext)
 					}
 
-					if !isConfirmed {
+					confirmed := confirmedPop(tt.ordered, "x")
+					switch confirmation {
+					case "before the lease":
+						early := confirmed.Set(protocol.FieldUnconfirmed, fmt.Sprint(began.UnixMilli()))
+						if resp := g.call(leader, protocol.CodePopMessage, early, nil); !asksForConfirmation(resp) {
+							t.Fatalf("the pop gets %d %v", resp.Code, resp.Ext)
+						}
+						fallthrough
+					case "none":
 						g.wantPopped("another attempt", g.pop(leader, unconfirmedPop(tt.ordered, "z")), "")
 						g.ack(leader, "g", "T", held[0], protocol.Success)
-					} else if again := g.pop(leader, confirmedPop(tt.ordered, "x")); len(again) != 1 {
+						return
+					case "after the lease":
+						brokerTime, _ := resp.Ext.Get(protocol.FieldNeedsConfirmation)
+						confirmed = confirmed.Set(protocol.FieldUnconfirmed, brokerTime)
+					}
+					if again := g.pop(leader, confirmed); len(again) != 1 {
 						t.Errorf("the confirmed pop gets %d messages", len(again))
 					}
 				})

@@ -325,6 +325,35 @@ func TestALostAnswerIsRecoveredJustAfterItsReceiveHasEnded(t *testing.T) {
 	}
 }
 
+// No further receive tells the proxy what the client has done after its deadline.
+func TestALostAnswerIsRecoveredAfterTheLastReceiveOfItsClient(t *testing.T) {
+	for _, balancer := range []bool{false, true} {
+		t.Run(fmt.Sprintf("balancer:%v", balancer), func(t *testing.T) {
+			bubble(t, 3, func(t *testing.T, c *cluster) {
+				c.createGroup(true, 16, "T")
+				leader := c.leader()
+				endpoint := (leader + 1) % 3
+				java := asStockClient(t, "JAVA", "5.0.7")
+				if balancer {
+					java = metadata.AppendToOutgoingContext(java, "X-Forwarded-Proto", "https")
+				}
+				app := c.dialWithTelemetry(java, endpoint)
+				pass(time.Second)
+				go pollAsJava(java, app, pushReceive(32))
+
+				pass(javaPoll - time.Second)
+				c.net.Cut(hostOf(leader), hostOf(endpoint))
+				send(t, c.dial(leader), newMessage("T", "a"), pb.Code_OK)
+				pass(javaDeadline - javaPoll + 2*time.Second)
+				c.net.HealAll()
+
+				pass(time.Second)
+				c.wantFirstDelivery(leader)
+			})
+		})
+	}
+}
+
 // The receive's answer is held up beyond the client's deadline, so the client repeats its attempt, at another proxy.
 // The first proxy learns nothing of that before its pop reaches the leader.
 func TestALatePopFreesNoMessageOfARepetitionAtAnotherProxy(t *testing.T) {
@@ -348,7 +377,7 @@ func (c *cluster) repeatAtAnotherProxy(t *testing.T, client context.Context, cut
 	first, second := (leader+1)%3, (leader+2)%3
 	app, elsewhere := c.dialWithTelemetry(client, first), c.dialWithTelemetry(client, second)
 	pass(time.Second)
-	pollAsJava(client, app, pushReceive(1))
+	c.receiveThrough(client, first, pushReceive(1))
 
 	c.net.Cut(hostOf(first), hostOf(leader))
 	c.net.Cut(hostOf(first), hostOf(second))

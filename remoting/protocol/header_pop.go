@@ -26,9 +26,11 @@ const (
 // A pop that repeats an attempt frees the messages of that attempt. So does one that only arrives late, when the client
 // is working on them. A proxy can therefore have a raftmq broker ask first. RocketMQ ignores the fields.
 const (
-	// FieldUnconfirmed in a pop keeps it from freeing any message.
+	// FieldUnconfirmed in a pop keeps it from freeing any message. If its value is a time of the broker's clock, in Unix
+	// milliseconds, the pop may free those that were leased before. A broker of 0.12 ignores the value.
 	FieldUnconfirmed = "raftmq.unconfirmed"
-	// FieldNeedsConfirmation in an empty response says that the pop would free messages without FieldUnconfirmed.
+	// FieldNeedsConfirmation in an empty response says that the pop would free messages without FieldUnconfirmed. Its
+	// value is the broker's time, or "true" from a broker of 0.12.
 	FieldNeedsConfirmation = "raftmq.needsConfirmation"
 )
 

@@ -34,8 +34,13 @@ var grpcMutants = []mutant{
 	},
 	{
 		name: "grpc-late-pop", what: "a pop that has waited in a partition frees the messages of its repetition",
-		file: "proxy/internal/consume/repetition.go", is: "&& r.mayHaveBeenRepeated(ctx)", becomes: "&& false",
+		file: "proxy/internal/consume/repetition.go", is: "if ended == nil {", becomes: "if true {",
 		pkg: "proxy", test: "TestAPopThatWaitsInACutFreesNoMessageOfALaterReceive",
+	},
+	{
+		name: "grpc-late-confirmation", what: "a pop that is confirmed after the client's deadline frees the messages of its repetition",
+		file: "proxy/internal/consume/repetition.go", is: "case !r.freesBefore.IsZero():", becomes: "case false:",
+		pkg: "proxy", test: "TestALatePopFreesNoMessageOfARepetitionAtAnotherProxy",
 	},
 	{
 		name: "grpc-abandoned-leases", what: "a pop that is given up during its commit keeps its leases",

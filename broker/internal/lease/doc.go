@@ -12,6 +12,7 @@
 //
 //	lease.go         the limits of a pop, the retry limit, and the Manager
 //	queue.go         the two formats
+//	mandate.go       which leases a pop that repeats an attempt may free
 //	ack.go           receipts, acknowledgements and changes of the invisibility timeout
 //	dead_letters.go  what happens after the last retry
 //	suspects.go      messages whose consumers keep dying

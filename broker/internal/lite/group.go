@@ -69,6 +69,7 @@ type busyTopic struct {
 type hold struct {
 	attempt uint64
 	count   int
+	fence   int64 // the highest
 }
 
 func hash32(text string) uint32 {
@@ -219,6 +220,7 @@ func runningLeases(leases []light.Lease, now int64) (h hold, firstEnd int64) {
 		}
 		if !l.Suspended {
 			h.attempt, h.count = l.Attempt, h.count+1
+			h.fence = max(h.fence, l.Fence)
 		}
 	}
 	return h, firstEnd

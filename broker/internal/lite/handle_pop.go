@@ -13,7 +13,7 @@ import (
 //
 // Source: PopLiteMessageProcessor. Differences from RocketMQ:
 //   - A consumer group without an offset starts at the first message of a lite topic.
-//   - A pop that repeats an attempt id gets the same messages, unless it has protocol.FieldUnconfirmed.
+//   - A pop that repeats an attempt id gets the same messages, if its lease.Mandate covers them.
 //   - A client at its limit of unacknowledged messages is not refused, but gets one message of each lite topic at a
 //     time.
 //   - A client of a wildcard group needs no subscription.

@@ -2,9 +2,11 @@ package lite
 
 import (
 	"container/list"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/raftmq/raftmq/broker/internal/lease"
 	"github.com/raftmq/raftmq/broker/internal/rpc"
 	"github.com/raftmq/raftmq/broker/state/litesub"
 	"github.com/raftmq/raftmq/raftlog"
@@ -37,7 +39,7 @@ type poll struct {
 	// Guarded by index.mu.
 	reserved  []string // lite topics
 	claimed   int      // how many of reserved claim has returned
-	repeats   bool     // it is unconfirmed, and its attempt holds messages
+	repeats   bool     // its attempt holds messages that its mandate does not cover
 	promised  int      // its part of holder.promised
 	successor *poll    // repeats this one, whose client therefore no longer waits; it is served when this one has left
 	parkedIn  *list.List
@@ -91,8 +93,9 @@ func (p *poll) begin(wanted int) (repeated []repeatedTopic, room, prefetch int) 
 	if g.dropped || p.successor != nil {
 		return nil, 0, 0
 	}
-	_, isUnconfirmed := p.rpc.Ext.Get(protocol.FieldUnconfirmed)
-	if p.repeats = isUnconfirmed && len(g.attempts[p.attempt]) > 0; p.repeats {
+	mandate := lease.MandateOf(p.rpc.Ext)
+	p.repeats = slices.ContainsFunc(g.attempts[p.attempt], func(name string) bool { return !mandate.Covers(g.topics[name].hold.fence) })
+	if p.repeats {
 		return nil, 0, 0
 	}
 	for _, name := range g.attempts[p.attempt] {
@@ -280,7 +283,7 @@ func (p *poll) respondEmpty(resp *emptyResponse) {
 	}
 	fields := p.responseHeader(0, resp.lost).AppendFields(nil)
 	if resp.needsConfirmation {
-		fields = append(fields, protocol.Field{Key: protocol.FieldNeedsConfirmation, Value: "true"})
+		fields = append(fields, lease.NeedsConfirmation(p.ix.Now()))
 	}
 	p.rpc.Respond(resp.code, remark, fields, nil)
 }

@@ -77,10 +77,10 @@ func (h *handler) tryPop(req *request) (handled bool, err error) {
 		started:   time.Now(),
 	}
 	err = h.scanQueues(b, queues)
-	if b.retakes && req.isUnconfirmed {
+	if b.needsConfirmation {
 		grant.Settle(0, 0)
 		h.releaseParts(b.parts)
-		req.askForConfirmation()
+		h.askForConfirmation(req)
 		return true, nil
 	}
 	grant.Settle(b.messageCount(), len(b.body))

@@ -2,16 +2,16 @@ package consume
 
 import (
 	"context"
+	"strconv"
 	"time"
 
 	"github.com/raftmq/raftmq/proxy/internal/brokers"
-	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // A pop that repeats an attempt frees the messages of that attempt. One that is only late must not, and the leader
 // cannot tell them apart. So the pops of every push consumer are unconfirmed (protocol.FieldUnconfirmed) until the
-// leader asks, and none is confirmed once the client may have repeated its attempt.
+// leader asks, and none may free what a repetition can have got.
 
 // isUnconfirmed reports whether the pops of the receive may free no message.
 func (r *receive) isUnconfirmed() bool { return r.push != nil && !r.push.mayFreeMessages.Load() }
@@ -28,77 +28,57 @@ func (r *receive) failsIfUnanswered() bool {
 	return attempts == sameAttempt || (attempts == anyAttempt && r.push.isOrdered)
 }
 
-// needsConfirmation reports whether the broker has taken a pop for the repetition of an attempt.
-func needsConfirmation(resp *remoting.Command) bool {
-	_, ok := resp.Ext.Get(protocol.FieldNeedsConfirmation)
-	return ok
-}
-
-// confirm lets the further pops of the receive free messages. If it returns an error, the client may have repeated its
-// attempt, and no further pop may be sent. The check comes last, because a receive that has ended may have failed
-// already. It may wait until ctx ends.
-func (r *receive) confirm(ctx, wanted context.Context) error {
+// confirm lets the further pops of the receive free messages; brokerTime is the value of
+// protocol.FieldNeedsConfirmation. If it returns an error, no further pop may be sent. The check comes last, because a
+// receive that has ended may have failed already.
+func (r *receive) confirm(wanted context.Context, brokerTime string) error {
 	r.push.mayFreeMessages.Store(true)
-	if err := wanted.Err(); err != nil && r.mayHaveBeenRepeated(ctx) {
-		return err
+	ended := wanted.Err()
+	if ended == nil {
+		return nil
 	}
+	if r.consumer.traits.attempts != newAttempt || r.consumer.leases.renewals.hasRepetition(r.push) {
+		return ended
+	}
+
+	// This client repeats its attempt only after its deadline, so older leases are not those of a repetition. The
+	// broker's clock has gone on since it was read, which only makes the limit stricter.
+	late := time.Since(r.answerBy)
+	if late < 0 {
+		return nil
+	}
+	millis, err := strconv.ParseInt(brokerTime, 10, 64)
+	if err != nil {
+		return ended // a broker of 0.12 takes no limit
+	}
+	r.freesBefore = time.UnixMilli(millis).Add(-late)
 	return nil
 }
 
-// mayHaveBeenRepeated reports whether the client may have named the attempt of an ended receive again. Some clients do
-// that only after their deadline, and perhaps at another proxy. From then on, only their next receive on their own
-// connection speaks against it. A partition delays that receive too, so the answer waits for it until ctx ends.
-func (r *receive) mayHaveBeenRepeated(ctx context.Context) bool {
-	if r.consumer.traits.attempts != newAttempt {
-		return true
+// appendMandate adds the field that limits which messages a pop may free, unless it may free all of its attempt.
+func (r *receive) appendMandate(ext protocol.Fields) protocol.Fields {
+	switch {
+	case r.isUnconfirmed():
+		return append(ext, protocol.Field{Key: protocol.FieldUnconfirmed, Value: "true"})
+	case !r.freesBefore.IsZero():
+		return append(ext, protocol.Field{Key: protocol.FieldUnconfirmed, Value: strconv.FormatInt(r.freesBefore.UnixMilli(), 10)})
 	}
-	for {
-		next, began := r.consumer.leases.renewals.sequelOf(r.push)
-		switch {
-		case next == repeated:
-			return true
-		case time.Now().Before(r.answerBy):
-			return false
-		case !r.push.isDirect():
-			return true
-		case next == movedOn:
-			return false
-		}
-
-		select {
-		case <-began:
-		case <-ctx.Done():
-			return true
-		}
-	}
+	return ext
 }
 
-// sequel is what this proxy has seen a client do after a receive.
-type sequel int
-
-const (
-	noSequel sequel = iota
-	movedOn         // a receive with another attempt is under way for the same assignment, on the same connection
-	repeated        // a receive with the same attempt is under way, or has got messages that are held
-)
-
-// sequelOf returns the sequel of the receive for a. It may be another once began is closed.
-func (r *renewals) sequelOf(a *pushAnswer) (next sequel, began <-chan struct{}) {
+// hasRepetition reports whether another receive with the attempt of a is under way, or has got messages that are held.
+func (r *renewals) hasRepetition(a *pushAnswer) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	for other := range r.receives {
+		if other != a && other.attempt == a.attempt {
+			return true
+		}
+	}
 	for _, of := range r.held {
 		if of.answer.attempt == a.attempt {
-			return repeated, nil
+			return true
 		}
 	}
-	for other := range r.receives {
-		switch {
-		case other == a:
-		case other.attempt == a.attempt:
-			return repeated, nil
-		case other.assignment == a.assignment && other.connection == a.connection:
-			next = movedOn
-		}
-	}
-	return next, r.began.next()
+	return false
 }
