@@ -465,3 +465,47 @@ func TestALatePopFreesNoMessageOfALiteConsumer(t *testing.T) {
 		}
 	})
 }
+
+func TestALateLitePopFreesOnlyLeasesFromBeforeTheDeadline(t *testing.T) {
+	for _, isRepeated := range []bool{false, true} {
+		t.Run(fmt.Sprintf("repeated:%v", isRepeated), func(t *testing.T) {
+			bubble(t, 3, func(t *testing.T, c *cluster) {
+				c.createParent()
+				c.bind("g")
+				leader := c.leader()
+				first, second := (leader+1)%3, (leader+2)%3
+				l := newLiteClient(t, c.dial(second), "one", pb.ClientType_LITE_PUSH_CONSUMER)
+				l.subscribe("chat")
+				java := metadata.NewOutgoingContext(t.Context(), metadata.Pairs(
+					"x-mq-client-id", l.id, "x-mq-language", "JAVA", "x-mq-client-version", "5.2.1"))
+				poll := func(member int, attempt string) int {
+					req := l.request()
+					req.AttemptId = &attempt
+					_, messages := pollAsJava(java, c.dial(member), req)
+					return messages
+				}
+				listenTo(java, t, c.dial(first), consuming("g", "T", pb.ClientType_LITE_PUSH_CONSUMER))
+				pass(time.Second)
+
+				go poll(first, "x")
+				pass(javaPoll - time.Second)
+				c.net.Cut(hostOf(leader), hostOf(first))
+				if !isRepeated {
+					sendLite(t, c.dial(leader), "chat", "a") // its answer is lost
+				}
+				pass(javaDeadline - javaPoll + time.Second + javaPause)
+				if isRepeated {
+					sendLite(t, c.dial(leader), "chat", "a")
+					if poll(second, "x") != 1 {
+						t.Fatal("the repetition gets no message")
+					}
+				}
+
+				c.net.HealAll()
+				if messages := poll(second, "y"); (messages == 0) != isRepeated {
+					t.Errorf("the next receive gets %d messages", messages)
+				}
+			})
+		})
+	}
+}

@@ -114,8 +114,8 @@ func (l *latestPops) isAbandoned(of groupTopic, ext protocol.Fields) bool {
 	return isKnown && pop.isBefore(latest) && pop.sharesReceive(latest)
 }
 
-// seriesIndex has parked pops by their protocol.FieldSeries. A proxy that stops ends all its pops, and a search for each
-// would take quadratic time. The zero value is ready.
+// seriesIndex has parked pops by their protocol.FieldSeries. A proxy that stops ends all its pops, and a search for
+// each would take quadratic time. The zero value is ready.
 type seriesIndex map[string][]*request
 
 func (index *seriesIndex) add(req *request) {

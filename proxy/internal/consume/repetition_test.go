@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	_ "github.com/raftmq/raftmq/internal/bubble"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
