@@ -98,6 +98,25 @@ func TestKeysAndRecallHandlesPassBetweenReleases(t *testing.T) {
 	})
 }
 
+// awaitMerge waits until isMerged holds, for as long as the merged run in dir grows. A merge rests in proportion to the
+// time that its steps take, so a busy machine stretches it beyond any fixed limit.
+func (g *group) awaitMerge(dir string, isMerged func() bool) {
+	g.t.Helper()
+	size := func() int64 {
+		names, _ := filepath.Glob(filepath.Join(dir, "merged*")) // the pattern is valid
+		for _, name := range names {
+			if info, err := os.Stat(name); err == nil {
+				return info.Size()
+			}
+		}
+		return 0
+	}
+	for !isMerged() {
+		written := size()
+		g.until("the merge goes on", func() bool { return size() > written || isMerged() })
+	}
+}
+
 // The last release writes a large key index, the present one merges it, and the last one uses the merged files. It
 // also finishes a merge that a crash has interrupted.
 func TestAMergedKeyIndexSurvivesTheWayBack(t *testing.T) {
@@ -146,7 +165,7 @@ func TestAMergedKeyIndexSurvivesTheWayBack(t *testing.T) {
 			before = runs()
 			harness.Must(s.t, os.Link(before[0], source))
 		})
-		s.until("runs are merged", func() bool { return !slices.Contains(runs(), before[0]) })
+		s.awaitMerge(dir, func() bool { return !slices.Contains(runs(), before[0]) })
 		s.finds(b, "oldest", "newest")
 		recallOld()
 		recallNew := s.schedule(b, "reminder-3")
