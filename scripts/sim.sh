@@ -30,7 +30,7 @@ run() {
     mkdir -p "$keep"
     cp "$out" "$keep/output.txt"
     grep -E '^ *[a-z_]+\.go:[0-9]+: K[0-9]+' "$out" | cut -c 1-500 | head -n 50 || true # with -v they stand far before the name of the test
-    grep -v -E '^=== |^ *--- (PASS|SKIP)| in [0-9.]+m?s$' "$out" | sed -n '/^panic:\|--- FAIL/,$p' | head -n 200
+    grep -v -E '^=== |^ *--- (PASS|SKIP)| in [0-9.]+m?s$' "$out" | sed -n '/^panic:\|--- FAIL/,$p' | head -n 200 || true
     echo "all of the output: $keep/output.txt"
     echo "to repeat it: go test $*"
   else
