@@ -11,7 +11,7 @@ import (
 
 // A pop that repeats an attempt frees the messages of that attempt. One that is only late must not, and the leader
 // cannot tell them apart. So the pops of every push consumer are unconfirmed (protocol.FieldUnconfirmed) until the
-// leader asks, and none may free what a repetition can have got.
+// leader asks, and confirm decides what they may free then.
 
 // isUnconfirmed reports whether the pops of the receive may free no message.
 func (r *receive) isUnconfirmed() bool { return r.push != nil && !r.push.mayFreeMessages.Load() }
