@@ -2,6 +2,7 @@ package broker
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -17,6 +18,10 @@ func confirmedPop(ordered bool, attempt string) protocol.Fields {
 
 func unconfirmedPop(ordered bool, attempt string) protocol.Fields {
 	return confirmedPop(ordered, attempt).Set(protocol.FieldUnconfirmed, "true")
+}
+
+func limitedPop(ordered bool, attempt string, freeBefore time.Time) protocol.Fields {
+	return confirmedPop(ordered, attempt).Set(protocol.FieldFreeBefore, fmt.Sprint(freeBefore.UnixMilli()))
 }
 
 func asksForConfirmation(resp *remoting.Command) bool {
@@ -53,7 +58,7 @@ func TestOnlyAConfirmedPopFreesTheMessagesOfItsAttempt(t *testing.T) {
 					confirmed := confirmedPop(tt.ordered, "x")
 					switch confirmation {
 					case "before the lease":
-						early := confirmed.Set(protocol.FieldUnconfirmed, fmt.Sprint(began.UnixMilli()))
+						early := limitedPop(tt.ordered, "x", began)
 						if resp := g.call(leader, protocol.CodePopMessage, early, nil); !asksForConfirmation(resp) {
 							t.Fatalf("the pop gets %d %v", resp.Code, resp.Ext)
 						}
@@ -63,8 +68,7 @@ func TestOnlyAConfirmedPopFreesTheMessagesOfItsAttempt(t *testing.T) {
 						g.ack(leader, "g", "T", held[0], protocol.Success)
 						return
 					case "after the lease":
-						brokerTime, _ := resp.Ext.Get(protocol.FieldNeedsConfirmation)
-						confirmed = confirmed.Set(protocol.FieldUnconfirmed, brokerTime)
+						confirmed = limitedPop(tt.ordered, "x", time.Now())
 					}
 					if again := g.pop(leader, confirmed); len(again) != 1 {
 						t.Errorf("the confirmed pop gets %d messages", len(again))
@@ -73,6 +77,38 @@ func TestOnlyAConfirmedPopFreesTheMessagesOfItsAttempt(t *testing.T) {
 			})
 		}
 	}
+}
+
+// The limit is past if the pop is late, or if the proxy's clock is behind.
+func TestACopyOfAPopFreesItsLeasesWhateverItsLimit(t *testing.T) {
+	for name, between := range map[string]func(*testGroup, int) int{"one leader": sameLeader, "two leaders": (*testGroup).replaceLeader} {
+		for _, ahead := range []time.Duration{-time.Hour, 0, time.Hour} {
+			t.Run(fmt.Sprintf("%s/%v", name, ahead), func(t *testing.T) {
+				three(t, func(t *testing.T, g *testGroup, leader int) {
+					g.send(leader, "T", 0, "", "a", protocol.Success)
+					limit := time.Now().Add(ahead)
+					g.wantPopped("the pop", g.pop(leader, limitedPop(true, "x", limit)), "a/0")
+					leader = between(g, leader)
+
+					again := g.pop(leader, limitedPop(true, "x", limit))
+					g.wantPopped("its copy", again, "a/0")
+					g.ack(leader, "g", "T", again[0], protocol.Success)
+				})
+			})
+		}
+	}
+}
+
+func TestALimitThatIsNoTimeIsRefused(t *testing.T) {
+	three(t, func(t *testing.T, g *testGroup, leader int) {
+		g.send(leader, "T", 0, "", "a", protocol.Success)
+		for _, text := range []string{"true", "1", "-5", "99999999999999999999"} {
+			resp := g.call(leader, protocol.CodePopMessage, confirmedPop(false, "x").Set(protocol.FieldFreeBefore, text), nil)
+			if !strings.Contains(resp.Remark, protocol.FieldFreeBefore) {
+				t.Errorf("%q gets %d %s", text, resp.Code, resp.Remark)
+			}
+		}
+	})
 }
 
 func sameLeader(_ *testGroup, leader int) int { return leader }

@@ -213,7 +213,9 @@ func TestAnUnansweredPopFailsOnlyTheReceivesThatWillBeRepeated(t *testing.T) {
 			}
 
 			pop := <-s.pops
-			if _, isUnconfirmed := pop.Ext.Get(protocol.FieldUnconfirmed); !isUnconfirmed {
+			_, isUnconfirmed := pop.Ext.Get(protocol.FieldUnconfirmed)
+			_, isLimited := pop.Ext.Get(protocol.FieldFreeBefore)
+			if isUnconfirmed == isLimited { // a broker of 0.12 would free nothing if it had both
 				t.Errorf("%+v sends %v", tt, pop.Ext)
 			}
 			pop.ReplyCode(protocol.PollingTimeout, "")
@@ -295,7 +297,7 @@ func TestALostAnswerIsRecoveredForAClientThatIsKilledDuringAFailOver(t *testing.
 	}
 }
 
-// The receive has been answered without a message when the leader asks for confirmation, and the client has named a new
+// The receive has been answered without a message when its pop reaches the leader again, and the client has named a new
 // attempt.
 func TestALostAnswerIsRecoveredJustAfterItsReceiveHasEnded(t *testing.T) {
 	for _, ordered := range []bool{false, true} {
@@ -320,6 +322,36 @@ func TestALostAnswerIsRecoveredJustAfterItsReceiveHasEnded(t *testing.T) {
 				if wait := (<-delivered).Sub(healed); wait > 5*time.Second {
 					t.Errorf("the message arrives %v after the end of the cut", wait)
 				}
+			})
+		})
+	}
+}
+
+// The link is back for long enough to carry the pop to the leader, but not its answer.
+func TestALostAnswerIsRecoveredWithoutARoundTrip(t *testing.T) {
+	for _, isBackFor := range []time.Duration{100 * time.Microsecond, 300 * time.Microsecond, time.Millisecond} {
+		t.Run(isBackFor.String(), func(t *testing.T) {
+			bubble(t, 3, func(t *testing.T, c *cluster) {
+				c.createGroup(true, 16, "T")
+				leader := c.leader()
+				endpoint := (leader + 1) % 3
+				java := asStockClient(t, "JAVA", "5.0.7")
+				app := c.dialWithTelemetry(java, endpoint)
+				pass(time.Second)
+				go pollAsJava(java, app, pushReceive(1))
+
+				pass(javaPoll - time.Second)
+				c.net.Cut(hostOf(leader), hostOf(endpoint))
+				send(t, c.dial(leader), newMessage("T", "a"), pb.Code_OK)
+				pass(javaDeadline - javaPoll + 1500*time.Millisecond)
+				c.net.HealAll()
+				time.Sleep(isBackFor)
+				c.net.Cut(hostOf(leader), hostOf(endpoint))
+				pass(2 * time.Second)
+				c.net.HealAll()
+
+				pass(time.Second)
+				c.wantFirstDelivery(leader)
 			})
 		})
 	}

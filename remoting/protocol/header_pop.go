@@ -17,7 +17,8 @@ const FieldPrefetch = "raftmq.prefetch"
 // A proxy numbers the pops of a push consumer, so that a raftmq broker gives no message to one that a later pop has
 // superseded. RocketMQ ignores the fields.
 const (
-	// FieldSeries is a random number that stands for one assignment of one client at one proxy.
+	// FieldSeries is a random number that stands for one assignment of one client at one proxy, and with lite topics for
+	// one attempt.
 	FieldSeries = "raftmq.series"
 	// FieldSequence is a number that grows with each pop of the series.
 	FieldSequence = "raftmq.sequence"
@@ -26,11 +27,12 @@ const (
 // A pop that repeats an attempt frees the messages of that attempt. So does one that only arrives late, when the client
 // is working on them. A proxy can therefore have a raftmq broker ask first. RocketMQ ignores the fields.
 const (
-	// FieldUnconfirmed in a pop keeps it from freeing any message. If its value is a time of the broker's clock, in Unix
-	// milliseconds, the pop may free those that were leased before. A broker of 0.12 ignores the value.
+	// FieldUnconfirmed in a pop keeps it from freeing any message.
 	FieldUnconfirmed = "raftmq.unconfirmed"
-	// FieldNeedsConfirmation in an empty response says that the pop would free messages without FieldUnconfirmed. Its
-	// value is the broker's time, or "true" from a broker of 0.12.
+	// FieldFreeBefore in a pop is a time in Unix milliseconds. The pop frees only messages with an earlier pop time, and
+	// gets such a pop time itself. A broker of 0.12 ignores it.
+	FieldFreeBefore = "raftmq.freeBefore"
+	// FieldNeedsConfirmation in an empty response says that the pop would free messages without those fields.
 	FieldNeedsConfirmation = "raftmq.needsConfirmation"
 )
 

@@ -61,6 +61,7 @@ type liteClient struct {
 	id, group string
 	via       func() target
 	header    protocol.PopLiteMessageHeader // the template of its pops
+	fields    protocol.Fields               // further fields of its pops
 }
 
 func (c *cluster) liteClient(id string) *liteClient {
@@ -123,10 +124,20 @@ func (b liteBatch) String() string {
 	return strings.Join(words, " ")
 }
 
+// withFields is a header with further fields.
+type withFields struct {
+	protocol.Header
+	further protocol.Fields
+}
+
+func (h withFields) AppendFields(dst protocol.Fields) protocol.Fields {
+	return append(h.Header.AppendFields(dst), h.further...)
+}
+
 func (lc *liteClient) tryPop(wait time.Duration) (b liteBatch) {
 	h := lc.header
 	h.ClientID, h.ConsumerGroup, h.Topic, h.PollTime = lc.id, lc.group, liteParent, wait.Milliseconds()
-	resp, err := lc.via().invoke(protocol.CodePopLiteMessage, &h, nil, protocol.PollingTimeout)
+	resp, err := lc.via().invoke(protocol.CodePopLiteMessage, withFields{&h, lc.fields}, nil, protocol.PollingTimeout)
 	if err != nil {
 		return liteBatch{err: err}
 	}

@@ -216,6 +216,23 @@ func TestFailingLiteTopicsHoldUpNoOthers(t *testing.T) {
 	})
 }
 
+func TestLateCopyOfALitePopFreesNothing(t *testing.T) {
+	simulateLite(t, 1, nil, func(c *cluster) {
+		x := c.liteClient("x").subscribe("a")
+		x.header.AttemptID = "same"
+		numbered := func(sequence string) protocol.Fields {
+			return protocol.Fields{}.Set(protocol.FieldSeries, "1").Set(protocol.FieldSequence, sequence)
+		}
+		c.say("a0")
+		x.fields = numbered("2")
+		running := x.gets("a0")
+
+		x.fields = numbered("1")
+		x.gets("")
+		x.ack(running...)
+	})
+}
+
 func TestRepeatedLitePollReplacesTheParkedOne(t *testing.T) {
 	simulateLite(t, 1, nil, func(c *cluster) {
 		x := c.liteClient("x").subscribe("a")

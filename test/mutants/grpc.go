@@ -24,27 +24,32 @@ var grpcMutants = []mutant{
 	},
 	{
 		name: "grpc-abandoned-pop", what: "a pop that its proxy has given up takes messages",
-		file: "broker/internal/pop/superseded.go", is: "return true, nil", becomes: "return false, nil",
+		file: "broker/internal/lease/latest_pops.go", is: "return true, nil", becomes: "return false, nil",
 		pkg: "broker", test: "TestAPopThatArrivesAfterALaterOneTakesNoMessage",
 	},
 	{
 		name: "grpc-first-copy", what: "the first copy of a pop that is forwarded again takes messages",
-		file: "broker/internal/pop/superseded.go", is: "return p.timeLeft > other.timeLeft", becomes: "return false",
+		file: "broker/internal/lease/latest_pops.go", is: "return p.timeLeft > other.timeLeft", becomes: "return false",
 		pkg: "proxy", test: "TestAPopThatIsForwardedAgainSupersedesItsFirstCopy",
 	},
 	{
 		name: "grpc-late-pop", what: "a pop that has waited in a partition frees the messages of its repetition",
-		file: "proxy/internal/consume/repetition.go", is: "if ended == nil {", becomes: "if true {",
+		file: "proxy/internal/consume/repetition.go", is: "return wanted.Err()", becomes: "return nil",
 		pkg: "proxy", test: "TestAPopThatWaitsInACutFreesNoMessageOfALaterReceive",
 	},
 	{
-		name: "grpc-late-confirmation", what: "a pop that is confirmed after the client's deadline frees the messages of its repetition",
-		file: "proxy/internal/consume/repetition.go", is: "case !r.freesBefore.IsZero():", becomes: "case false:",
+		name: "grpc-free-limit", what: "a pop that arrives after the client's deadline frees the messages of its repetition",
+		file: "proxy/internal/consume/repetition.go", is: "r.answerBy.UnixMilli()", becomes: "r.answerBy.UnixMilli()+60_000",
 		pkg: "proxy", test: "TestALatePopFreesNoMessageOfARepetitionAtAnotherProxy",
 	},
 	{
+		name: "grpc-late-lite-copy", what: "a late copy of a lite pop frees the messages that a later one has got",
+		file: "broker/internal/lite/handle_pop.go", is: "if isSuperseded {", becomes: "if isSuperseded && false {",
+		pkg: "test/light", test: "TestLateCopyOfALitePopFreesNothing",
+	},
+	{
 		name: "grpc-abandoned-leases", what: "a pop that is given up during its commit keeps its leases",
-		file: "broker/internal/pop/superseded.go", is: "return isKnown && pop.isBefore", becomes: "return !isKnown && pop.isBefore",
+		file: "broker/internal/lease/latest_pops.go", is: "return isKnown && pop.isBefore", becomes: "return !isKnown && pop.isBefore",
 		pkg: "broker", test: "TestAPopThatIsSupersededWhileItsLeasesAreCommitted",
 	},
 	{

@@ -12,7 +12,8 @@
 //
 //	lease.go         the limits of a pop, the retry limit, and the Manager
 //	queue.go         the two formats
-//	mandate.go       which leases a pop that repeats an attempt may free
+//	latest_pops.go   which pops their proxy has given up
+//	free_limit.go    which leases a pop that repeats an attempt may free
 //	ack.go           receipts, acknowledgements and changes of the invisibility timeout
 //	dead_letters.go  what happens after the last retry
 //	suspects.go      messages whose consumers keep dying
@@ -32,5 +33,5 @@
 //
 // # Tests
 //
-// Its tests are in broker/pop*_test.go and test/light/lease_rules_test.go.
+// Most of its tests are in broker/pop*_test.go and test/light/lease_rules_test.go.
 package lease

@@ -13,12 +13,12 @@ import (
 //
 // Source: PopLiteMessageProcessor. Differences from RocketMQ:
 //   - A consumer group without an offset starts at the first message of a lite topic.
-//   - A pop that repeats an attempt id gets the same messages, if its lease.Mandate covers them.
+//   - A pop that repeats an attempt id gets the same messages, if its lease.FreeLimit covers them.
 //   - A client at its limit of unacknowledged messages is not refused, but gets one message of each lite topic at a
 //     time.
 //   - A client of a wildcard group needs no subscription.
 
-func (h *handler) pop(r *rpc.Request) error {
+func (h *handler) pop(r *rpc.Request) (err error) {
 	p := &poll{rpc: r}
 	if err := p.header.Decode(r.Ext); err != nil {
 		return err
@@ -27,6 +27,9 @@ func (h *handler) pop(r *rpc.Request) error {
 		return rpc.Refuse(rpc.ErrBadParameter, "maxMsgNum is %d, 1 to %d are possible", n, lease.MessagesMax)
 	}
 	if err := lease.CheckInvisibleTime(p.header.InvisibleTime, 1); err != nil {
+		return err
+	}
+	if p.freeLimit, err = lease.DecodeFreeLimit(r.Ext); err != nil {
 		return err
 	}
 	return h.admit(p)
@@ -59,6 +62,15 @@ func (h *handler) admit(p *poll) error {
 	if err := h.checkClient(p.rpc, p.header.ConsumerGroup, p.header.ClientID); err != nil {
 		return err
 	}
+	isSuperseded, err := h.latest.Note(p.binding.group.Name, p.binding.parent.Name, p.rpc.Ext)
+	if err != nil {
+		return err
+	}
+	if isSuperseded {
+		p.respondEmpty(&emptyResponse{code: protocol.PollingTimeout})
+		return nil
+	}
+
 	pop := rand.Uint32()
 	if p.header.AttemptID != "" {
 		pop = hash32(p.header.AttemptID)

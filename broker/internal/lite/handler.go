@@ -19,10 +19,11 @@ import (
 // handler serves all requests of this package on the leader.
 type handler struct {
 	*Deps
-	index atomic.Pointer[index] // nil while this member does not lead
+	latest *lease.LatestPops
+	index  atomic.Pointer[index] // nil while this member does not lead
 }
 
-func newHandler(d *Deps) *handler { return &handler{Deps: d} }
+func newHandler(d *Deps) *handler { return &handler{Deps: d, latest: lease.NewLatestPops()} }
 
 // Rules implements rpc.Handler.
 func (h *handler) Rules() []rpc.Rule {

@@ -24,12 +24,13 @@ const (
 // poll is a POP_LITE_MESSAGE, or the NOTIFICATION of a lite consumer. After enter, exactly one call of leave or
 // leaveLocked precedes its response.
 type poll struct {
-	rpc      *rpc.Request
-	header   protocol.PopLiteMessageHeader
-	notify   bool
-	attempt  uint64
-	deadline time.Time
-	binding  binding // as of the latest validation
+	rpc       *rpc.Request
+	header    protocol.PopLiteMessageHeader
+	notify    bool
+	attempt   uint64
+	freeLimit lease.FreeLimit
+	deadline  time.Time
+	binding   binding // as of the latest validation
 
 	// Set by enter.
 	ix      *index
@@ -39,7 +40,7 @@ type poll struct {
 	// Guarded by index.mu.
 	reserved  []string // lite topics
 	claimed   int      // how many of reserved claim has returned
-	repeats   bool     // its attempt holds messages that its mandate does not cover
+	repeats   bool     // its attempt holds messages that freeLimit does not cover
 	promised  int      // its part of holder.promised
 	successor *poll    // repeats this one, whose client therefore no longer waits; it is served when this one has left
 	parkedIn  *list.List
@@ -93,8 +94,7 @@ func (p *poll) begin(wanted int) (repeated []repeatedTopic, room, prefetch int) 
 	if g.dropped || p.successor != nil {
 		return nil, 0, 0
 	}
-	mandate := lease.MandateOf(p.rpc.Ext)
-	p.repeats = slices.ContainsFunc(g.attempts[p.attempt], func(name string) bool { return !mandate.Covers(g.topics[name].hold.fence) })
+	p.repeats = slices.ContainsFunc(g.attempts[p.attempt], func(name string) bool { return !p.freeLimit.Covers(g.topics[name].hold.fence) })
 	if p.repeats {
 		return nil, 0, 0
 	}
@@ -283,7 +283,7 @@ func (p *poll) respondEmpty(resp *emptyResponse) {
 	}
 	fields := p.responseHeader(0, resp.lost).AppendFields(nil)
 	if resp.needsConfirmation {
-		fields = append(fields, lease.NeedsConfirmation(p.ix.Now()))
+		fields = append(fields, lease.NeedsConfirmation)
 	}
 	p.rpc.Respond(resp.code, remark, fields, nil)
 }

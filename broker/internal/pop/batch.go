@@ -25,7 +25,7 @@ type batch struct {
 	awaitsFetch        bool   // archived messages that the scan selected are being fetched
 	redeliveryStalled  bool   // in the queue being scanned, the first redelivery cannot be read from the archive
 	released           bool   // reservations were released, so requests that scanned meanwhile have to be woken
-	needsConfirmation  bool   // the scan selected messages that the attempt holds, and that the mandate does not cover
+	needsConfirmation  bool   // the scan selected messages that the attempt holds, and that freeLimit does not cover
 	started            time.Time
 	messages           state.MessageReader // waits for the object store only in a peek
 	grant              *quota.Grant        // nil if no quota applies

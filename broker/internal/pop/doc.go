@@ -29,7 +29,7 @@
 // Where the instances of a consumer group have different filters (filters.go), a scan leaves the messages of the other
 // filters (routes.go). Those that are skipped after their instance has left are counted (departed.go).
 // The leases of an answer that a gRPC consumer has not got are ended when it repeats the attempt (lost_answers.go).
-// A pop that its proxy has given up gets no message (superseded.go). That does not apply to lite topics.
+// A pop that its proxy has given up gets no message (lease.LatestPops, superseded.go).
 //
 // # Invariants
 //

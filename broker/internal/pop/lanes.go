@@ -266,7 +266,7 @@ func (sc *scanner) reserveLaneHead(b *batch, q *queue, lane uint32, limit, perLa
 		prior := int32(lease.Deliveries)
 		if owned {
 			prior--
-			b.needsConfirmation = b.needsConfirmation || !b.mandate.Covers(lease.Fence)
+			b.needsConfirmation = b.needsConfirmation || !b.freeLimit.Covers(lease.Fence)
 		}
 		q.reservedOffsets[at] = true
 		dst = append(dst, candidate{at, lane, max(prior, 0), lease.Fence})

@@ -15,11 +15,11 @@ import (
 )
 
 // proposeLeases proposes leases for the messages of b. The response is sent when the proposal has been applied. The
-// fence, which the client sees as popTime, is the current time, raised if necessary above the fence of every earlier
-// delivery of these messages.
+// fence, which the client sees as popTime, is that of lease.FreeLimit, raised if necessary above the fence of every
+// earlier delivery of these messages.
 func (h *handler) proposeLeases(b *batch) error {
 	var commands []byte
-	fence := h.Now().UnixMilli()
+	fence := b.freeLimit.Fence(h.Now())
 	for _, part := range b.parts {
 		for _, cand := range part.candidates {
 			fence = max(fence, cand.fence+1)
@@ -82,7 +82,7 @@ func (pc *leaseCompletion) Done(o raftlog.Outcome) {
 		b.rpc.Discard()
 		return
 	}
-	if h.latest.isAbandoned(groupTopic{b.group.Name, b.topic.Name}, b.rpc.Ext) {
+	if h.latest.IsAbandoned(b.group.Name, b.topic.Name, b.rpc.Ext) {
 		h.cancelLeases(b.rpc, taken)
 		b.respondEmpty(protocol.PollingTimeout, protocol.PullNoMessageInQueue)
 		return

@@ -80,7 +80,7 @@ func (h *handler) tryPop(req *request) (handled bool, err error) {
 	if b.needsConfirmation {
 		grant.Settle(0, 0)
 		h.releaseParts(b.parts)
-		h.askForConfirmation(req)
+		req.askForConfirmation()
 		return true, nil
 	}
 	grant.Settle(b.messageCount(), len(b.body))

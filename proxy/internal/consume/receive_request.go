@@ -42,8 +42,6 @@ type receive struct {
 	rotates  bool        // its client is a simple consumer with further topics
 	header   protocol.PopMessageHeader
 	fields   protocol.Fields // further header fields of its pops
-
-	freesBefore time.Time // by the broker's clock, for a pop that was confirmed late; see confirm
 }
 
 func newReceive(ctx context.Context, req *pb.ReceiveMessageRequest) (*receive, error) {

@@ -3,18 +3,30 @@ package consume
 import (
 	"context"
 	"strconv"
-	"time"
 
 	"github.com/raftmq/raftmq/proxy/internal/brokers"
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
 // A pop that repeats an attempt frees the messages of that attempt. One that is only late must not, and the leader
-// cannot tell them apart. So the pops of every push consumer are unconfirmed (protocol.FieldUnconfirmed) until the
-// leader asks, and confirm decides what they may free then.
+// cannot tell them apart. So the pops of every push consumer free nothing that a repetition can have got, until the
+// leader asks and the proxy confirms that the client still waits.
 
-// isUnconfirmed reports whether the pops of the receive may free no message.
+// isUnconfirmed reports whether the receive limits what its pops may free.
 func (r *receive) isUnconfirmed() bool { return r.push != nil && !r.push.mayFreeMessages.Load() }
+
+// appendFreeLimit adds the field of an unconfirmed pop. A client that names a new attempt after a failure never
+// recovers a lost answer by itself, so its pops have to. They safely can, because it repeats an attempt only after its
+// deadline.
+func (r *receive) appendFreeLimit(ext protocol.Fields) protocol.Fields {
+	switch {
+	case !r.isUnconfirmed():
+		return ext
+	case r.consumer.traits.attempts == newAttempt:
+		return append(ext, protocol.Field{Key: protocol.FieldFreeBefore, Value: strconv.FormatInt(r.answerBy.UnixMilli(), 10)})
+	}
+	return append(ext, protocol.Field{Key: protocol.FieldUnconfirmed, Value: "true"})
+}
 
 // failsIfUnanswered reports whether an unanswered pop fails the receive. That pop may have leased messages, which only
 // the same attempt can free, and most clients name a new one after an empty answer. Ordered messages block others, so
@@ -28,57 +40,10 @@ func (r *receive) failsIfUnanswered() bool {
 	return attempts == sameAttempt || (attempts == anyAttempt && r.push.isOrdered)
 }
 
-// confirm lets the further pops of the receive free messages; brokerTime is the value of
-// protocol.FieldNeedsConfirmation. If it returns an error, no further pop may be sent. The check comes last, because a
-// receive that has ended may have failed already.
-func (r *receive) confirm(wanted context.Context, brokerTime string) error {
+// confirm lets the further pops of the receive free all messages of their attempt. If it returns an error, wanted has
+// ended, and no further pop may be sent. The check comes last, because a receive that has ended may have failed
+// already.
+func (r *receive) confirm(wanted context.Context) error {
 	r.push.mayFreeMessages.Store(true)
-	ended := wanted.Err()
-	if ended == nil {
-		return nil
-	}
-	if r.consumer.traits.attempts != newAttempt || r.consumer.leases.renewals.hasRepetition(r.push) {
-		return ended
-	}
-
-	// This client repeats its attempt only after its deadline, so older leases are not those of a repetition. The
-	// broker's clock has gone on since it was read, which only makes the limit stricter.
-	late := time.Since(r.answerBy)
-	if late < 0 {
-		return nil
-	}
-	millis, err := strconv.ParseInt(brokerTime, 10, 64)
-	if err != nil {
-		return ended // a broker of 0.12 takes no limit
-	}
-	r.freesBefore = time.UnixMilli(millis).Add(-late)
-	return nil
-}
-
-// appendMandate adds the field that limits which messages a pop may free, unless it may free all of its attempt.
-func (r *receive) appendMandate(ext protocol.Fields) protocol.Fields {
-	switch {
-	case r.isUnconfirmed():
-		return append(ext, protocol.Field{Key: protocol.FieldUnconfirmed, Value: "true"})
-	case !r.freesBefore.IsZero():
-		return append(ext, protocol.Field{Key: protocol.FieldUnconfirmed, Value: strconv.FormatInt(r.freesBefore.UnixMilli(), 10)})
-	}
-	return ext
-}
-
-// hasRepetition reports whether another receive with the attempt of a is under way, or has got messages that are held.
-func (r *renewals) hasRepetition(a *pushAnswer) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for other := range r.receives {
-		if other != a && other.attempt == a.attempt {
-			return true
-		}
-	}
-	for _, of := range r.held {
-		if of.answer.attempt == a.attempt {
-			return true
-		}
-	}
-	return false
+	return wanted.Err()
 }

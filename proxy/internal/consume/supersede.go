@@ -9,19 +9,25 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
-// numbersPops reports whether the pops of the receive can be superseded.
-func (r *receive) numbersPops() bool { return r.push != nil && !r.lite }
+// canEndPops reports whether supersedePop and endWait work for the receive.
+func (r *receive) canEndPops() bool { return r.push != nil && !r.lite }
 
 // nextSequence returns a number above those of all earlier pops. The first is 1.
 func (r *receive) nextSequence() uint64 { return r.consumer.service.pops.Add(1) }
 
 // appendNumber adds the fields with which a request supersedes the pops of its assignment that have a lower sequence.
+// A lite pop supersedes only those of its attempt, because a late one may still have to recover a lost answer.
 func (r *receive) appendNumber(ext protocol.Fields, sequence uint64) protocol.Fields {
 	type source struct {
 		client, group string
 		assignment    assignment
+		attempt       string
 	}
-	series := maphash.Comparable(r.consumer.service.seriesSeed, source{r.consumer.ID, r.push.group, r.push.assignment})
+	of := source{client: r.consumer.ID, group: r.push.group, assignment: r.push.assignment}
+	if r.lite {
+		of.attempt = r.header.AttemptID
+	}
+	series := maphash.Comparable(r.consumer.service.seriesSeed, of)
 	return append(ext,
 		protocol.Field{Key: protocol.FieldSeries, Value: strconv.FormatUint(series, 10)},
 		protocol.Field{Key: protocol.FieldSequence, Value: strconv.FormatUint(sequence, 10)},
