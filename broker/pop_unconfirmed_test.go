@@ -58,7 +58,7 @@ func TestOnlyAConfirmedPopFreesTheMessagesOfItsAttempt(t *testing.T) {
 					confirmed := confirmedPop(tt.ordered, "x")
 					switch confirmation {
 					case "before the lease":
-						early := limitedPop(tt.ordered, "x", began)
+						early := limitedPop(tt.ordered, "x", began.Add(-time.Millisecond))
 						if resp := g.call(leader, protocol.CodePopMessage, early, nil); !asksForConfirmation(resp) {
 							t.Fatalf("the pop gets %d %v", resp.Code, resp.Ext)
 						}
@@ -91,7 +91,8 @@ func TestACopyOfAPopFreesItsLeasesWhateverItsLimit(t *testing.T) {
 					leader = between(g, leader)
 
 					again := g.pop(leader, limitedPop(true, "x", limit))
-					g.wantPopped("its copy", again, "a/0")
+					again = append(again, g.pop(leader, unconfirmedPop(true, "y"))...)
+					g.wantPopped("its copy and the next attempt", again, "a/0")
 					g.ack(leader, "g", "T", again[0], protocol.Success)
 				})
 			})
@@ -102,7 +103,7 @@ func TestACopyOfAPopFreesItsLeasesWhateverItsLimit(t *testing.T) {
 func TestALimitThatIsNoTimeIsRefused(t *testing.T) {
 	three(t, func(t *testing.T, g *testGroup, leader int) {
 		g.send(leader, "T", 0, "", "a", protocol.Success)
-		for _, text := range []string{"true", "1", "-5", "99999999999999999999"} {
+		for _, text := range []string{"true", "0", "-5", "99999999999999999999"} {
 			resp := g.call(leader, protocol.CodePopMessage, confirmedPop(false, "x").Set(protocol.FieldFreeBefore, text), nil)
 			if !strings.Contains(resp.Remark, protocol.FieldFreeBefore) {
 				t.Errorf("%q gets %d %s", text, resp.Code, resp.Remark)

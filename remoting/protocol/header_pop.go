@@ -29,8 +29,8 @@ const (
 const (
 	// FieldUnconfirmed in a pop keeps it from freeing any message.
 	FieldUnconfirmed = "raftmq.unconfirmed"
-	// FieldFreeBefore in a pop is a time in Unix milliseconds. The pop frees only messages with an earlier pop time, and
-	// gets such a pop time itself. A broker of 0.12 ignores it.
+	// FieldFreeBefore in a pop is a time in Unix milliseconds. The pop frees the messages that were popped until then, and
+	// those that a copy of it has got. A broker of 0.12 ignores it.
 	FieldFreeBefore = "raftmq.freeBefore"
 	// FieldNeedsConfirmation in an empty response says that the pop would free messages without those fields.
 	FieldNeedsConfirmation = "raftmq.needsConfirmation"

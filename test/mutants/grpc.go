@@ -54,7 +54,7 @@ var grpcMutants = []mutant{
 	},
 	{
 		name: "grpc-stop-names-no-attempt", what: "a proxy that stops during a commit leaves the leases",
-		file: "proxy/internal/consume/supersede.go", is: "r.header.AttemptID", becomes: `""`,
+		file: "proxy/internal/consume/supersede.go", is: "FieldAttemptID, r.header.AttemptID", becomes: `FieldAttemptID, ""`,
 		pkg: "proxy", test: "TestAProxyThatStopsDuringTheCommitOfLeasesLeavesNone",
 	},
 	{

@@ -16,9 +16,6 @@ import (
 // forwards the pops that it still has. Nobody waits for their answers, so their messages would stay invisible for a
 // whole lease. The proxy therefore numbers the pops of a push consumer, and only the latest one gets messages.
 
-// seriesMax bounds the series whose latest pop is remembered. The least recent one is forgotten.
-const seriesMax = 1 << 16
-
 // popSeries includes the names whose rights were checked, so that nobody supersedes the pops of another user.
 type popSeries struct {
 	group  string
@@ -74,8 +71,8 @@ type LatestPops struct {
 	bySeries *simplelru.LRU[popSeries, numberedPop]
 }
 
-// NewLatestPops returns an empty table.
-func NewLatestPops() *LatestPops {
+// NewLatestPops returns a table for seriesMax series. Beyond that, the least recent one is forgotten.
+func NewLatestPops(seriesMax int) *LatestPops {
 	bySeries, _ := simplelru.NewLRU[popSeries, numberedPop](seriesMax, nil)
 	return &LatestPops{bySeries: bySeries}
 }

@@ -26,7 +26,7 @@ func TestOnlyALaterPopOfTheSameAssignmentSupersedes(t *testing.T) {
 		"another group":  {groupTopic{"audit", "orders"}, numbered("1", "6"), false},
 		"another topic":  {groupTopic{"billing", "refunds"}, numbered("1", "6"), false},
 	} {
-		latest := NewLatestPops()
+		latest := NewLatestPops(2)
 		if _, err := latest.Note(other.of.group, other.of.topic, other.ext); err != nil {
 			t.Fatal(err)
 		}
@@ -46,7 +46,7 @@ func TestOnlyTheLastCopyOfAForwardedPopIsServed(t *testing.T) {
 		"a last copy, a next pop": {forwarded("5", "6000"), forwarded("6", "20000")},
 	} {
 		// The leader notes a parked pop again whenever it wakes.
-		latest := NewLatestPops()
+		latest := NewLatestPops(2)
 		for i, step := range []struct {
 			ext          protocol.Fields
 			isSuperseded bool
@@ -82,7 +82,7 @@ func TestOnlyALaterRequestForTheSameReceiveAbandonsAPop(t *testing.T) {
 		"a later pop, no attempt":  {pop("5", "900", ""), pop("6", "900", ""), false},
 		"not numbered":             {nil, pop("6", "900", ""), false},
 	} {
-		latest := NewLatestPops()
+		latest := NewLatestPops(2)
 		for _, ext := range []protocol.Fields{tt.own, tt.other} {
 			if _, err := latest.Note("billing", "orders", ext); err != nil {
 				t.Fatal(err)

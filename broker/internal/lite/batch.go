@@ -130,9 +130,9 @@ func (b *batch) read(name string, expired []light.Lease, count, bytesMax int) {
 	}
 }
 
-// propose proposes the leases. Their fence, which the client sees as popTime, is that of lease.FreeLimit, or above
-// that of every earlier delivery of these messages. Expired leases behind them get the new fence too. Their previous
-// holder could otherwise renew one, and the lite topic would have two holders.
+// propose proposes the leases. Their fence, which the client sees as popTime, is the time, or above that of every
+// earlier delivery of these messages. Expired leases behind them get the new fence too. Their previous holder could
+// otherwise renew one, and the lite topic would have two holders.
 func (b *batch) propose() {
 	if err := b.takeShares(); len(b.parts) == 0 {
 		b.poll.leave()
@@ -141,10 +141,11 @@ func (b *batch) propose() {
 	}
 
 	b.Leases.NoteConsumer(b.poll.rpc, b.poll.binding.group, b.poll.binding.parent.ID)
-	b.fence = b.poll.freeLimit.Fence(b.Now())
+	b.fence = b.Now().UnixMilli()
 	for i := range b.parts {
 		b.fence = max(b.fence, b.parts[i].take.Fence)
 	}
+	b.fence = b.poll.freeLimit.Fence(b.fence)
 
 	var commands []byte
 	count := 0

@@ -16,6 +16,9 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
+// seriesMax bounds the series whose latest pop is remembered. Each attempt is one, so the table is usually full.
+const seriesMax = 1 << 12
+
 // handler serves all requests of this package on the leader.
 type handler struct {
 	*Deps
@@ -23,7 +26,7 @@ type handler struct {
 	index  atomic.Pointer[index] // nil while this member does not lead
 }
 
-func newHandler(d *Deps) *handler { return &handler{Deps: d, latest: lease.NewLatestPops()} }
+func newHandler(d *Deps) *handler { return &handler{Deps: d, latest: lease.NewLatestPops(seriesMax)} }
 
 // Rules implements rpc.Handler.
 func (h *handler) Rules() []rpc.Rule {

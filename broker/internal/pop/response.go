@@ -15,16 +15,18 @@ import (
 )
 
 // proposeLeases proposes leases for the messages of b. The response is sent when the proposal has been applied. The
-// fence, which the client sees as popTime, is that of lease.FreeLimit, raised if necessary above the fence of every
-// earlier delivery of these messages.
+// fence, which the client sees as popTime, is the current time, raised if necessary above the fence of every earlier
+// delivery of these messages.
 func (h *handler) proposeLeases(b *batch) error {
 	var commands []byte
-	fence := b.freeLimit.Fence(h.Now())
+	fence := h.Now().UnixMilli()
 	for _, part := range b.parts {
 		for _, cand := range part.candidates {
 			fence = max(fence, cand.fence+1)
 		}
 	}
+	fence = b.freeLimit.Fence(fence)
+
 	for _, part := range b.parts {
 		h.Leases.NoteConsumer(b.rpc, b.group, part.queue.key.Topic)
 		part.Fence = fence

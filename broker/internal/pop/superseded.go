@@ -11,6 +11,9 @@ import (
 	"github.com/raftmq/raftmq/remoting/protocol"
 )
 
+// seriesMax bounds the series whose latest pop is remembered.
+const seriesMax = 1 << 16
+
 // seriesIndex has parked pops by their protocol.FieldSeries. A proxy that stops ends all its pops, and a search for
 // each would take quadratic time. The zero value is ready.
 type seriesIndex map[string][]*request

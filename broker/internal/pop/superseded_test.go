@@ -18,7 +18,7 @@ func numbered(series, sequence string) protocol.Fields {
 
 // The sender chooses the instance id, and only a pop is checked against the limit on instances.
 func TestSupersedingKeepsNothingForAnInstanceWithoutPops(t *testing.T) {
-	h := &handler{latest: lease.NewLatestPops(), polls: &longPolls{isLeader: true, queueTable: &queueTable{}}}
+	h := &handler{latest: lease.NewLatestPops(seriesMax), polls: &longPolls{isLeader: true, queueTable: &queueTable{}}}
 	h.polls.reset()
 	group := &state.Group{Name: "billing", Attributes: map[string]string{topicattr.AttributeMessageModel: topicattr.Broadcasting}}
 	r := &rpc.Request{Request: &remoting.Request{}}
