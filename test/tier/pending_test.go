@@ -276,9 +276,17 @@ func (g *group) awaitCheck(half offset.Queue) {
 	})
 }
 
+// Before state.LevelProgress, only the archived log records a resumption.
 func TestArchivedTransactionIsResumedOnce(t *testing.T) {
+	for _, level := range []uint32{state.LevelProgress - 1, state.LevelProgress} {
+		t.Run(fmt.Sprint("level ", level), func(t *testing.T) { resumeTwiceAfterArchiving(t, level) })
+	}
+}
+
+func resumeTwiceAfterArchiving(t *testing.T, level uint32) {
 	simulate(t, 1, func(g *group) {
 		g.startWithOrders(func(o *broker.Options) {
+			o.Raft.Level = level
 			o.Retention, o.Transactions = time.Hour, broker.TransactionTiming{After: 15 * time.Second, Every: time.Second, Most: 1}
 		})
 		unknown := g.sendHalf("undecided")
