@@ -119,15 +119,17 @@ func TestRetriedSendDoesNotWaitForReadsOfConsumers(t *testing.T) {
 		}
 		send := single(unique("A"), "x")
 		first := send.at(g, 0)
-		g.drain(0, "T", 0)           // makes the group
+		stored := g.drain(0, "T", 1) // makes the group
 		time.Sleep(10 * time.Second) // what was read is forgotten
 
 		var consumers sync.WaitGroup
 		removeHook := readHook(g.members[0].fs, func() { time.Sleep(time.Second) })
 		for i := range int64(pulls) {
 			consumers.Go(func() { _, _ = g.try(0, 11, pullFields("drain", "T", 1, i, "maxMsgNums", 1), nil) })
+			view := fields("offset", int64(stored[i].PhysicalOffset)) // unlike a pull, it is never passed to the workers for backlogs
+			consumers.Go(func() { _, _ = g.try(0, protocol.CodeViewMessageByID, view, nil) })
 		}
-		time.Sleep(100 * time.Millisecond) // the pulls have arrived
+		time.Sleep(100 * time.Millisecond) // the requests have arrived
 		removeHook()
 		began := time.Now()
 		if again := send.at(g, 0); again != first || time.Since(began) > 100*time.Millisecond {

@@ -34,8 +34,8 @@ var compactionMutants = []mutant{
 	},
 	{
 		name: "sends-take-room-of-copies", what: "sends between two checks of the disk leave no room for the copies of survivors",
-		file: "broker/internal/retention/front.go", is: "FreeKnown:     known", becomes: "FreeKnown: false",
-		pkg: "test/tier", test: "TestCompactionFreesAFullDisk",
+		file: "broker/internal/ingest/headroom.go", is: "c.FreeKnown && c.HasPending", becomes: "false && c.HasPending",
+		pkg: "broker/internal/ingest", test: "TestOnlyARefusalThatTheNextCheckMayLiftIsProvisional",
 	},
 	{
 		name: "burst-takes-room-of-copies", what: "a burst of sends takes the room for the copies of messages whose size has not been counted",

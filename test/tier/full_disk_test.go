@@ -125,17 +125,16 @@ func TestPendingMessagesLeaveADiskThatABurstHasFilled(t *testing.T) {
 
 func TestBurstOfOrdinaryMessagesLeavesRoomForDelayedOnes(t *testing.T) {
 	simulateSmallDisk(t, false, func(g *group) {
-		const delayed = 2 * smallInterval / fillerBytes
+		const (
+			delayed  = smallInterval / fillerBytes
+			ordinary = 2 * smallDisk / fillerBytes
+		)
 		for range delayed {
 			g.must(g.sendFiller(client.Message{DelayLevel: 5}))
 		}
 		g.run(2 * time.Second)
-		ordinary := 0
-		for ; ordinary < 2*smallDisk/fillerBytes; ordinary++ { // the delayed ones are carried forward, so the disk may never fill
-			if err := g.sendFiller(client.Message{}); err != nil {
-				g.refused(err, "disk full")
-				break
-			}
+		for range ordinary { // the delayed ones are carried forward in time, so the disk never fills
+			g.must(g.sendFiller(client.Message{}))
 		}
 		g.awaitDelivered(delayed + ordinary)
 	})
