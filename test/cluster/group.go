@@ -3,6 +3,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"testing"
@@ -69,18 +70,24 @@ func (g *Group) eventually(limit time.Duration, try func() error) error {
 	return poll(ctx, try)
 }
 
-// poll tries until there is no error or ctx ends; then the last error is returned.
+// poll tries until there is no error or ctx ends. It then returns the last error from before that end, if there is
+// one, because a later error may only say that the time is up.
 func poll(ctx context.Context, try func() error) error {
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
+	var last error
 	for {
 		err := try()
 		if err == nil {
 			return nil
 		}
+		if ctx.Err() != nil {
+			return cmp.Or(last, err)
+		}
+		last = err
 		select {
 		case <-ctx.Done():
-			return err
+			return last
 		case <-tick.C:
 		}
 	}

@@ -31,10 +31,13 @@ func TestDamageOnAllMembersNeedsNoOperator(t *testing.T) {
 		t.Fatal(err)
 	}
 
+	// A repair replaces a whole record, so each of the six places needs its own. A record has one message of each
+	// producer, and one more for each timeout of a stalled leader. This distance allows for a stall of four seconds.
+	const distance = 600 << 10
 	for i, n := range c.Nodes {
 		segment := filepath.Join(n.Dir(), "commitlog", strings.Repeat("0", 20))
-		at := int64(i+1) * 200 << 10
-		if err := errors.Join(FlipBit(segment, at), zeroPage(segment, at+100<<10)); err != nil {
+		at := int64(2*i+1) * distance
+		if err := errors.Join(FlipBit(segment, at), zeroPage(segment, at+distance)); err != nil {
 			t.Fatal(err)
 		}
 	}
