@@ -29,7 +29,7 @@ func TestBenchReportsAreOpened(t *testing.T) {
 	p.visit("/bench")
 	choose := func(files ...string) {
 		t.Helper()
-		p.do(chromedp.SetUploadFiles(`input[type="file"]`, files, chromedp.ByQuery))
+		p.do(chromedp.SetUploadFiles(chromedp.CSS(`input[type="file"]`), files))
 	}
 	choose(files...)
 	p.reads(formula+" compared with "+markup, "Messages/s", "was", "Throughput: produce", "Latency: produce", "raftmq bench compare a.json b.json")

@@ -40,7 +40,7 @@ var closeBrowser = func() {}
 
 // browser returns the one Chromium of all tests, and starts it on the first call.
 var browser = sync.OnceValues(func() (context.Context, error) {
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.DisableGPU, chromedp.WSURLReadTimeout(harness.Patience),
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.DisableGPU, chromedp.StartTimeout(harness.Patience),
 		chromedp.Flag("disable-component-update", true), chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
 		chromedp.UserDataDir(filepath.Join(work, "chromium")), chromedp.Env("TMPDIR="+work))
 	if _, err := os.Stat(headlessShell); err == nil {
@@ -48,17 +48,9 @@ var browser = sync.OnceValues(func() (context.Context, error) {
 	}
 	allocated, cancel := chromedp.NewExecAllocator(context.Background(), options...)
 	closeBrowser = cancel
-	// it ends with the allocator
-	ctx, _ := chromedp.NewContext(allocated, chromedp.WithBrowserOption(chromedp.WithDialTimeout(harness.Patience)), chromedp.WithErrorf(logError))
-	return ctx, chromedp.Run(ctx)
+	ctx, _ := chromedp.NewContext(allocated) // it ends with the allocator
+	return ctx, chromedp.Do(ctx)
 })
-
-// logError prints the driver's errors, except its complaints about events that a newer Chromium sends for every dialog.
-func logError(format string, args ...any) {
-	if !strings.HasPrefix(format, "unhandled node event") {
-		fmt.Printf("chromedp: "+format+"\n", args...)
-	}
-}
 
 // needBrowser returns the browser's context, or ends the test if Chromium is not installed.
 func needBrowser(t *testing.T) context.Context {
@@ -78,21 +70,26 @@ func needBrowser(t *testing.T) context.Context {
 func newWindow(t *testing.T) context.Context {
 	t.Helper()
 	parent := needBrowser(t)
-	executor := cdp.WithExecutor(parent, chromedp.FromContext(parent).Browser)
-	profile, err := target.CreateBrowserContext().Do(executor)
+	profile, err := chromedp.CallBrowser(parent, target.CreateBrowserContext, target.CreateBrowserContextParams{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if err := target.DisposeBrowserContext(profile).Do(executor); err != nil {
+		if _, err := chromedp.CallBrowser(parent, target.DisposeBrowserContext, target.DisposeBrowserContextParams(profile)); err != nil {
 			t.Error(err)
 		}
 	})
-	window, err := target.CreateTarget("about:blank").WithBrowserContextID(profile).WithNewWindow(true).WithWidth(1300).WithHeight(900).Do(executor)
+	window, err := chromedp.CallBrowser(parent, target.CreateTarget, target.CreateTargetParams{
+		URL:              "about:blank",
+		BrowserContextID: profile.BrowserContextID,
+		NewWindow:        new(true),
+		Width:            1300,
+		Height:           900,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := chromedp.NewContext(parent, chromedp.WithTargetID(window))
+	ctx, cancel := chromedp.NewContext(parent, chromedp.WithTargetID(window.TargetID))
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -101,37 +98,55 @@ func newWindow(t *testing.T) context.Context {
 func open(t *testing.T, admin, language string) *page {
 	t.Helper()
 	ctx := newWindow(t)
-	chromedp.ListenTarget(ctx, func(event any) {
+	// the window lives as long as the context of the first call
+	err := chromedp.Listen(ctx, func(event any) {
 		switch e := event.(type) {
 		case *runtime.EventExceptionThrown:
-			t.Errorf("exception in the page: %s", e.ExceptionDetails.Error())
+			t.Errorf("exception in the page: %s", &chromedp.ExceptionError{ExceptionDetails: e.ExceptionDetails})
 		case *log.EventEntryAdded:
-			if e.Entry.Source == log.SourceSecurity || strings.Contains(e.Entry.Text, "Content Security Policy") {
+			if e.Entry.Source == log.EntrySourceSecurity || strings.Contains(e.Entry.Text, "Content Security Policy") {
 				t.Errorf("the page: %s", e.Entry.Text)
 			}
 		}
 	})
-	// the window lives as long as the context of the first call
-	if err := chromedp.Run(ctx, log.Enable(), emulation.SetFocusEmulationEnabled(true),
-		emulation.SetUserAgentOverride("Chromium").WithAcceptLanguage(language)); err != nil {
+	if err != nil {
 		t.Fatal(err)
 	}
-	return &page{t: t, ctx: ctx, admin: admin}
+	p := &page{t: t, ctx: ctx, admin: admin}
+	p.call(log.Enable, cdp.Empty{})
+	p.call(emulation.SetFocusEmulationEnabled, emulation.SetFocusEmulationEnabledParams{Enabled: true})
+	p.call(emulation.SetUserAgentOverride, emulation.SetUserAgentOverrideParams{UserAgent: "Chromium", AcceptLanguage: language})
+	return p
 }
 
-// do looks for an element again if the page has replaced it since it was found: then nothing has been clicked or typed
-// yet.
-func (p *page) do(action chromedp.Action) {
+// do returns the result of an action. It looks for an element again if the page has replaced it since it was found:
+// then nothing has been clicked or typed yet.
+func (p *page) do[T any](action chromedp.Action[T]) T {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.ctx, harness.Patience)
 	defer cancel()
-	err := chromedp.Run(ctx, action)
+	result, err := chromedp.Run(ctx, action)
 	for replaced(err) {
-		err = chromedp.Run(ctx, action)
+		result, err = chromedp.Run(ctx, action)
 	}
 	if err != nil {
 		p.t.Fatalf("%v; the page shows:\n%s", err, p.text())
 	}
+	return result
+}
+
+// call sends a command of the DevTools protocol to the page.
+func (p *page) call[P, R any](command cdp.Command[P, R], params P) R {
+	p.t.Helper()
+	return p.do(func(ctx context.Context, window *chromedp.Target) (R, error) {
+		return cdp.Call(ctx, window, command, params)
+	})
+}
+
+// evaluate returns the value of a script.
+func (p *page) evaluate[T any](script string) T {
+	p.t.Helper()
+	return p.do(chromedp.Evaluate[T](script))
 }
 
 // replaced reports whether an element was not in the page when something was to be done with it.
@@ -140,11 +155,12 @@ func replaced(err error) bool {
 	return errors.As(err, &answer) && strings.Contains(strings.ToLower(answer.Message), "node")
 }
 
-func (p *page) text() (shown string) {
+func (p *page) text() string {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.ctx, harness.Patience)
 	defer cancel()
-	if err := chromedp.Run(ctx, chromedp.Evaluate("document.body?.innerText ?? ''", &shown)); err != nil {
+	shown, err := chromedp.Run(ctx, chromedp.Evaluate[string]("document.body?.innerText ?? ''"))
+	if err != nil {
 		p.t.Fatalf("reading the page: %v", err)
 	}
 	return shown
@@ -179,7 +195,7 @@ func (p *page) lacks(text string) {
 // gone waits until a selector finds nothing.
 func (p *page) gone(selector string) {
 	p.t.Helper()
-	p.do(chromedp.WaitNotPresent(selector, chromedp.ByQuery))
+	p.do(chromedp.WaitNotPresent(chromedp.CSS(selector)))
 }
 
 // still holds once a page has asked for nothing, and kept its height, for three frames.
@@ -192,8 +208,8 @@ const still = `(() => {
 // rests waits until the page is still.
 func (p *page) rests() {
 	p.t.Helper()
-	p.do(chromedp.Evaluate(`window.quiet = 0`, nil))
-	p.do(chromedp.Poll(still, nil, chromedp.WithPollingTimeout(0)))
+	p.evaluate[chromedp.Void](`window.quiet = 0`)
+	p.do(chromedp.Poll[chromedp.Void](still, chromedp.WithPollingTimeout(0)))
 }
 
 // aim is where to click on the first element that XPath finds, once the page is still and nothing lies over it. The
@@ -226,28 +242,29 @@ const firstMessage = `//td//a[starts-with(@href, "/messages/")]`
 // clickOn clicks the first element that XPath finds, once the page is still.
 func (p *page) clickOn(path string) {
 	p.t.Helper()
-	p.do(chromedp.ActionFunc(func(ctx context.Context) error {
-		for hit := false; !hit; {
-			var at struct{ X, Y float64 }
-			if err := chromedp.PollFunction(aim, &at, chromedp.WithPollingArgs(path), chromedp.WithPollingTimeout(0)).Do(ctx); err != nil {
+	findSpot := chromedp.PollFunction[struct{ X, Y float64 }](aim, chromedp.WithPollingArgs(path), chromedp.WithPollingTimeout(0))
+	p.do(chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+		for {
+			at, err := chromedp.Run(ctx, findSpot)
+			if err != nil {
 				return fmt.Errorf("clicking %s: %s: %w", path, p.obstacle(), err)
 			}
-			if err := chromedp.MouseClickXY(at.X, at.Y).Do(ctx); err != nil {
+			if err := chromedp.Do(ctx, chromedp.MouseClickXY(at.X, at.Y)); err != nil {
 				return err
 			}
-			if err := chromedp.Evaluate("window.hit", &hit).Do(ctx); err != nil {
+			if hit, err := chromedp.Run(ctx, chromedp.Evaluate[bool]("window.hit")); hit || err != nil {
 				return err
 			}
 		}
-		return nil
 	}))
 }
 
 // obstacle says why aim has last failed.
-func (p *page) obstacle() (why string) {
+func (p *page) obstacle() string {
 	ctx, cancel := context.WithTimeout(p.ctx, harness.Patience)
 	defer cancel()
-	if err := chromedp.Run(ctx, chromedp.Evaluate("String(window.obstacle)", &why)); err != nil {
+	why, err := chromedp.Run(ctx, chromedp.Evaluate[string]("String(window.obstacle)"))
+	if err != nil {
 		return err.Error()
 	}
 	return why
@@ -280,17 +297,17 @@ func (p *page) fill(label, text string) {
 }
 
 // shortcut presses a key without typing its character, as a browser does when the page handles the key.
-func (p *page) shortcut(key string, modifiers input.Modifier) {
+func (p *page) shortcut(key string, modifiers chromedp.Modifier) {
 	p.t.Helper()
-	for _, kind := range []input.KeyType{input.KeyRawDown, input.KeyUp} {
-		p.do(input.DispatchKeyEvent(kind).WithKey(key).WithModifiers(modifiers))
+	for _, kind := range []input.DispatchKeyEventType{input.DispatchKeyEventTypeRawKeyDown, input.DispatchKeyEventTypeKeyUp} {
+		p.call(input.DispatchKeyEvent, input.DispatchKeyEventParams{Type: kind, Key: key, Modifiers: int64(modifiers)})
 	}
 }
 
 // holds waits until an expression is true in the page.
 func (p *page) holds(expression string) {
 	p.t.Helper()
-	p.do(chromedp.Poll(expression, nil, chromedp.WithPollingInterval(50*time.Millisecond), chromedp.WithPollingTimeout(0)))
+	p.do(chromedp.Poll[chromedp.Void](expression, chromedp.WithPollingInterval(50*time.Millisecond), chromedp.WithPollingTimeout(0)))
 }
 
 // literal is a string of XPath, which has no escapes.
@@ -300,5 +317,3 @@ func literal(text string) string {
 	}
 	return `'` + text + `'`
 }
-
-func evaluate(script string, to any) chromedp.Action { return chromedp.Evaluate(script, to) }

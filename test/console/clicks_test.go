@@ -18,8 +18,7 @@ func TestClicksFollowWhatMoves(t *testing.T) {
 		addEventListener("pointerdown", () => all.append(all.firstElementChild), { once: true });
 	</script>`))
 	p.press("right")
-	var clicked []string
-	p.do(evaluate("clicked", &clicked))
+	clicked := p.evaluate[[]string]("clicked")
 	if !slices.Equal(clicked, []string{"right"}) {
 		t.Errorf("what was clicked: %q", clicked)
 	}

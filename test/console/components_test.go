@@ -64,14 +64,13 @@ func TestCharts(t *testing.T) {
 	}
 	history := map[string]any{"step": step, "times": times, "values": map[string]any{"in": rates}, "latest": map[string]any{"in": 7}, "elections": elections}
 	p := open(t, fakeNode(t, map[string]any{"/v1/groups/g/series": history}), "en")
-	p.do(emulation.SetTimezoneOverride("Asia/Shanghai"))
+	p.call(emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: "Asia/Shanghai"})
 	p.visit("/")
 	p.reads("Throughput", "In 7 msg/s", "Times in UTC+8")
 	p.holds(`document.querySelector(".u-over") !== null`)
 	hover := func(share float64, texts ...string) {
 		harness.MustRetry(t, func() error { // a chart that is laid out again loses its cursor
-			var box struct{ X, Y, Width, Height float64 }
-			p.do(evaluate(`document.querySelector(".u-over").getBoundingClientRect().toJSON()`, &box))
+			box := p.evaluate[struct{ X, Y, Width, Height float64 }](`document.querySelector(".u-over").getBoundingClientRect().toJSON()`)
 			x, y := box.X+box.Width*share, box.Y+box.Height/2
 			p.do(chromedp.MouseEvent("mouseMoved", x, y+1))
 			p.do(chromedp.MouseEvent("mouseMoved", x, y))

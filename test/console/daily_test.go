@@ -75,7 +75,7 @@ func TestDailyWorkCoversAllBrokerGroups(t *testing.T) {
 		p.do(chromedp.EmulateViewport(width, 900))
 		p.holds(`(names => names.length === 9 && names.every(n => n.scrollWidth <= n.clientWidth))([...document.querySelectorAll(".hosts .row > :first-child")])`)
 	}
-	p.do(evaluate(`document.querySelector(".hosts").scrollIntoView()`, nil))
+	p.evaluate[chromedp.Void](`document.querySelector(".hosts").scrollIntoView()`)
 	p.screenshot("overview")
 
 	p.visit("/messages/" + id)

@@ -18,9 +18,7 @@ func (p *page) submitUntil(verb, done string) {
 		p.press(verb)
 		p.rests() // the previous error is gone
 		p.holds(done + " || " + notYet + `.test(document.querySelector("dialog .notice.critical")?.innerText)`)
-		var ok bool
-		p.do(evaluate(done, &ok))
-		if !ok {
+		if !p.evaluate[bool](done) {
 			return fmt.Errorf("%s is false:\n%s", done, p.text())
 		}
 		return nil

@@ -20,17 +20,16 @@ import (
 const calmOverview = "/?idle=24h&behind=24h&growth=1000000000&disk_horizon=1s"
 
 // finding returns the text of the findings of a rule on the page, and expands a collapsed list.
-func (p *page) finding(rule string) (text string) {
+func (p *page) finding(rule string) string {
 	p.t.Helper()
-	p.do(evaluate(fmt.Sprintf(`(() => {
+	return p.evaluate[string](fmt.Sprintf(`(() => {
 		const expand = document.querySelector('.findings button[aria-expanded="false"]');
 		if (expand) {
 			window.wanted = () => expand; // see aim
 			expand.click();
 		}
 		return [...document.querySelectorAll('[data-finding=%q]')].map(item => item.innerText).join("\n");
-	})()`, rule), &text))
-	return text
+	})()`, rule))
 }
 
 // showsFinding waits until the page has a finding of a rule with all of some texts.

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -9,8 +8,6 @@ import (
 	"testing"
 
 	cdpbrowser "github.com/chromedp/cdproto/browser"
-	"github.com/chromedp/cdproto/cdp"
-	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/cdproto/target"
 	"github.com/chromedp/chromedp"
 
@@ -96,14 +93,15 @@ func TestTopicsAndConsumerGroupsAreManaged(t *testing.T) {
 func (p *page) allowDownloads() string {
 	p.t.Helper()
 	dir := p.t.TempDir()
-	p.do(chromedp.ActionFunc(func(ctx context.Context) error {
-		window, err := target.GetTargetInfo().Do(ctx)
-		if err != nil {
-			return err
-		}
-		allow := cdpbrowser.SetDownloadBehavior(cdpbrowser.SetDownloadBehaviorBehaviorAllow).WithBrowserContextID(window.BrowserContextID).WithDownloadPath(dir)
-		return allow.Do(cdp.WithExecutor(ctx, chromedp.FromContext(ctx).Browser))
-	}))
+	window := p.call(target.GetTargetInfo, target.GetTargetInfoParams{}).TargetInfo
+	_, err := chromedp.CallBrowser(p.ctx, cdpbrowser.SetDownloadBehavior, cdpbrowser.SetDownloadBehaviorParams{
+		Behavior:         cdpbrowser.SetDownloadBehaviorBehaviorAllow,
+		BrowserContextID: window.BrowserContextID,
+		DownloadPath:     dir,
+	})
+	if err != nil {
+		p.t.Fatal(err)
+	}
 	return dir
 }
 
@@ -181,7 +179,7 @@ func TestQuickJump(t *testing.T) {
 		{"audit", "Audit log", "/changes", "Who changed what"},
 	} {
 		p.rests()
-		p.shortcut("k", input.ModifierCtrl)
+		p.shortcut("k", chromedp.ModifierCtrl)
 		p.holds(`document.activeElement.role === "combobox"`)
 		p.do(chromedp.KeyEvent(jump.typed))
 		p.holds(fmt.Sprintf(`document.querySelector('[aria-selected="true"] .clip')?.textContent === %q`, jump.option))

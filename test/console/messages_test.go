@@ -1,7 +1,6 @@
 package console
 
 import (
-	"context"
 	"os/exec"
 	"strings"
 	"testing"
@@ -49,10 +48,9 @@ func TestAgesDoNotNeedTheClockOfTheBrowser(t *testing.T) {
 	}
 	_, followers := cluster.nodes(t)
 	p := open(t, followers[0].Admin, "en")
-	p.do(chromedp.ActionFunc(func(ctx context.Context) error {
-		_, err := cdp.AddScriptToEvaluateOnNewDocument(`const clock = Date.now; Date.now = () => clock() - 5 * 3600_000`).Do(ctx)
-		return err
-	}))
+	p.call(cdp.AddScriptToEvaluateOnNewDocument, cdp.AddScriptToEvaluateOnNewDocumentParams{
+		Source: `const clock = Date.now; Date.now = () => clock() - 5 * 3600_000`,
+	})
 	p.visit("/groups/patient")
 	p.reads("Oldest stored", " ago")
 	if shown := p.text(); strings.Contains(shown, "in 5 hours") || strings.Contains(shown, "in 4 hours") {
@@ -92,8 +90,7 @@ func TestCopiedCommandsWork(t *testing.T) {
 	p.fill("Body", first+"\n"+second)
 	p.fill("Keys", key)
 	p.rests() // the command is rendered after the last key
-	var command string
-	p.do(chromedp.Text(`dialog .command code`, &command, chromedp.ByQuery))
+	command := p.do(chromedp.Text(chromedp.CSS(`dialog .command code`)))
 	shell := exec.Command("bash", "-c", strings.Replace(command, "raftmq", cluster.program, 1))
 	shell.Env = append(cluster.command().Env, "LC_ALL=C.UTF-8")
 	if out, err := shell.CombinedOutput(); err != nil {

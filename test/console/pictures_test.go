@@ -61,7 +61,7 @@ func TestPictures(t *testing.T) {
 	p.visit("/")
 	p.reads("Healthy", "fraud-check", "Throughput")
 	p.picture(filepath.Join(dir, "console-overview.png"))
-	p.do(emulation.SetEmulatedMedia().WithFeatures([]*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: "dark"}}))
+	p.preferTheme("dark")
 	p.do(chromedp.EmulateViewport(1440, 860))
 	p.visit("/groups/fraud-check")
 	p.reads("Consumer offset", "Throughput")
@@ -83,7 +83,7 @@ func screenshots(t *testing.T, admin, dir string) {
 		width           int64
 	}{{"en", "light", 1440}, {"zh-CN", "dark", 1440}, {"en", "light", 390}, {"en", "dark", 1440}, {"zh-CN", "light", 1440}} {
 		p := open(t, admin, look.language)
-		p.do(emulation.SetEmulatedMedia().WithFeatures([]*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: look.theme}}))
+		p.preferTheme(look.theme)
 		p.do(chromedp.EmulateViewport(look.width, 1100))
 		for _, path := range pages {
 			p.visit("/" + path)
@@ -140,9 +140,16 @@ func samples(t *testing.T, admin string, n int) {
 func (p *page) picture(file string) {
 	p.t.Helper()
 	p.rests()
-	var png []byte
-	p.do(chromedp.CaptureScreenshot(&png))
+	png := p.do(chromedp.CaptureScreenshot())
 	if err := os.WriteFile(file, png, 0o644); err != nil {
 		p.t.Fatal(err)
 	}
+}
+
+// preferTheme makes the browser prefer the theme "light" or "dark".
+func (p *page) preferTheme(theme string) {
+	p.t.Helper()
+	p.call(emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
+		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: theme}},
+	})
 }

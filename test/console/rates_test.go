@@ -4,16 +4,13 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/chromedp/chromedp"
-
 	"github.com/raftmq/raftmq/test/harness"
 )
 
 // rate is what the page of all topics shows of one.
-func (p *page) rate(topic string) (shown string) {
+func (p *page) rate(topic string) string {
 	p.t.Helper()
-	p.do(chromedp.Evaluate(fmt.Sprintf(`[...document.querySelectorAll("tr")].find((r) => r.cells[0].textContent.trim() === %q)?.cells[5].textContent ?? ""`, topic), &shown))
-	return shown
+	return p.evaluate[string](fmt.Sprintf(`[...document.querySelectorAll("tr")].find((r) => r.cells[0].textContent.trim() === %q)?.cells[5].textContent ?? ""`, topic))
 }
 
 // Who looks at a topic after its producers have gone sees that nothing comes any more.
