@@ -2,7 +2,7 @@
 # docker run -p 9876:9876 -p 10911:10911 -v raftmq:/data raftmq                                            for clients on this machine
 # docker run -p 9876:9876 -p 10911:10911 -v raftmq:/data raftmq server --host HOST-THAT-CLIENTS-REACH      for others, too
 # -p 8081:8081 adds the port for clients of RocketMQ 5.
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 ARG GOPROXY
 WORKDIR /src
 COPY go.mod go.sum ./

@@ -13,7 +13,7 @@ cd "$(dirname "$0")/.."
 database=golang.org/x/vulndb@${1:-v0.0.0-20261105234957-e22db6528018}
 export GOTOOLCHAIN=go$(cat deploy/pack/go-version) GOBIN=$(mktemp -d)
 trap 'rm -rf "$GOBIN"' EXIT
-if ! go version || ! go install golang.org/x/vuln/cmd/govulncheck@v1.1.4 || ! module=$(cd /tmp && go mod download -json "$database"); then
+if ! go version || ! go install golang.org/x/vuln/cmd/govulncheck@v1.11.0 || ! module=$(cd /tmp && go mod download -json "$database"); then
   echo "NOT CHECKED for known vulnerabilities: govulncheck, $database or $GOTOOLCHAIN cannot be downloaded"
   exit $(($# > 0))
 fi

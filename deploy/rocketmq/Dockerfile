@@ -2,7 +2,7 @@
 # "make packages" makes the same image without Docker.
 #
 # docker build --build-arg GOPROXY -f deploy/rocketmq/Dockerfile -t raftmq-rocketmq .
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 ARG GOPROXY
 WORKDIR /src
 COPY go.mod go.sum ./

@@ -1,6 +1,6 @@
 module github.com/raftmq/raftmq/test/compat/v5
 
-go 1.26
+go 1.27.0
 
 require github.com/apache/rocketmq-clients/golang/v5 v5.1.4
 
