@@ -27,4 +27,4 @@ const types = await compile({ type: "object", $defs: schemas }, "Schemas", {
   unreachableDefinitions: true,
 });
 // The generator also declares the empty root, and notes on each type that the root refers to it.
-writeFileSync("src/types.ts", types.replace(/^export interface Schemas \{\}\n/m, "").replaceAll(/^\/\*\*\n \* This interface was referenced[^/]*\*\/\n/gm, ""));
+writeFileSync("src/types.ts", types.replace(/^export interface Schemas \{[^}]*\}\n/m, "").replaceAll(/^\/\*\*\n \* This interface was referenced[^/]*\*\/\n/gm, ""));
