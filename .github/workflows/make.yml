@@ -19,15 +19,12 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ inputs.target == 'campaign' && 330 || 60 }}
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init # the tests create network namespaces and mount loop devices
     steps:
       - uses: actions/checkout@v4.2.2
         with:
           fetch-depth: 0 # the upgrade tests build earlier releases
-      - uses: actions/setup-node@v4.4.0
-        with:
-          node-version: 20
       - uses: mamba-org/setup-micromamba@v2.0.5
       - uses: actions/download-artifact@v4.3.0
         with:

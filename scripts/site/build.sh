@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the manual as a site in dist/site. A broken link or anchor fails the build. Needs Python 3.11 or later with
+# Builds the manual as a site in dist/site. A broken link or anchor fails the build. Needs Python 3.15 or later with
 # venv. The generator is installed into the user's cache directory, once for each version of requirements.txt.
 set -euo pipefail
 cd "$(dirname "$0")"
