@@ -12,7 +12,7 @@ if [ -d "$kept" ]; then
   for target in "${targets[@]}"; do [ -e "$target" ] || cp -R "$kept/$target" "$target"; done
 fi
 
-for client in go java-4.9.8 java-5.5.0 spring-2.3.6 cpp node; do scripts/compat-pair.sh "$client" build; done
+for client in go java-4.9.8 java-5.5.1 spring-2.3.6 cpp node; do scripts/compat-pair.sh "$client" build; done
 scripts/compat-v5.sh all build
 [ -d "$kept" ] && diff -q {"$kept"/,}console/web/node_modules/.package-lock.json >/dev/null ||
   npm ci --prefix console/web --no-audit --no-fund --prefer-offline --fetch-retries=5

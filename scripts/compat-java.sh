@@ -17,7 +17,7 @@
 #   compat-java.sh VERSION build                            only builds; exit 3 if what it needs cannot be fetched
 #
 # VERSION is the client's, or spring-VERSION for Spring's starter, whose cases are for fail-over runs, too.
-# JAVA_OPTS is passed to the JVM (for example -Drocketmq.serialize.type=ROCKETMQ). Needs Java 8 or newer and Maven.
+# JAVA_OPTS is passed to the JVM (for example -Drocketmq.serialize.type=ROCKETMQ). Needs Java 25 and Maven.
 set -euo pipefail
 
 project=$(cd "$(dirname "$0")/../test/compat/java" && pwd)

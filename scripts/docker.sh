@@ -9,7 +9,7 @@
 # cache for the module proxy. Testcontainers runs without Ryuk.
 set -euo pipefail
 [ "$(id -u)" = 0 ] || { echo "NOT TRIED: it needs root"; exit; }
-root=$(cd "$(dirname "$0")/.." && pwd) java=5.5.0
+root=$(cd "$(dirname "$0")/.." && pwd) java=5.5.1
 parts=${*:2} parts=${parts:-single_node compose compose_cluster rocketmq_image testcontainers three_machines}
 maven=(mvn -q -B -f "$root/examples/junit/pom.xml" test -Dtest=ContainerTest)
 . "$root/scripts/lib/engine.sh"

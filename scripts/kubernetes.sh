@@ -12,7 +12,7 @@ root=$(cd "$(dirname "$0")/.." && pwd)
 cluster=$root/scripts/kubernetes/cluster.sh released=bbeaa0ed released_tag=stable outside_host=10.77.0.11
 work=${WORK:-${TMPDIR:-/tmp}/raftmq-kubernetes}
 page=$root/docs/kubernetes.md dist=${DIST:-$work/dist} released_chart=$work/released/deploy/chart
-declare -A libraries=([Remoting]=$root/test/compat/java/target/5.5.0/lib [Grpc]=$root/test/compat/v5/target/java/lib)
+declare -A libraries=([Remoting]=$root/test/compat/java/target/5.5.1/lib [Grpc]=$root/test/compat/v5/target/java/lib)
 steps=(build up install declare sync claim cut pod_down all_pods reinstall rejoin two_volumes restore password tier bucket topic
   group grow shrink rollback by_hand volumes outside per_pod uninstall wait uninstall explicit uninstall first_sync released upgrade uninstall template)
 [ $# -eq 0 ] || steps=("$@")
@@ -93,7 +93,7 @@ step_build() {
   mkdir -p "$work/released"
   git -C "$root" archive $released | tar -x -C "$work/released"
   if [ -n "${OLD:-}" ]; then cp "$OLD" "$work/released/raftmq"; else CGO_ENABLED=0 go build -C "$work/released" -o raftmq ./cmd/raftmq; fi
-  "$root/scripts/compat-pair.sh" java-5.5.0 build
+  "$root/scripts/compat-pair.sh" java-5.5.1 build
   "$root/scripts/compat-v5.sh" java build
   CGO_ENABLED=0 go build -C "$root/test/compat/v5" -o "$work/bin/ledger" ./ledger
   javac -proc:none -d "$work/classes" -cp "${libraries[Remoting]}/*:${libraries[Grpc]}/*" "$root"/scripts/kubernetes/*.java

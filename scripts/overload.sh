@@ -6,11 +6,11 @@
 #
 # Needs Linux, root, Java, Maven and 20 GiB of disk. It creates a cgroup for each node (v1 or v2), and removes them
 # at the end.
-# RAFTMQ (built), PORT (25300), SIZE (32768 bytes), CAPACITY (measured first, in messages a second), CLIENT (5.5.0).
+# RAFTMQ (built), PORT (25300), SIZE (32768 bytes), CAPACITY (measured first, in messages a second), CLIENT (5.5.1).
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-minutes=${1:-10} port=${PORT:-25300} client=${CLIENT:-5.5.0}
+minutes=${1:-10} port=${PORT:-25300} client=${CLIENT:-5.5.1}
 nodes=(n0 n1 n2) quota=25000 period=100000 memory=$((1 << 30))
 work=$(mktemp -d)
 raftmq=${RAFTMQ:-$work/raftmq} file=$work/dev/cluster.hcl

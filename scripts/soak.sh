@@ -5,7 +5,7 @@
 #
 # The flags are -seed N, -out DIRECTORY, -steps NAME,… and -clients NAME,…; docs/internals/testing.md describes them.
 # RAFTMQ names a program to test instead of this source, and FROM one to begin with instead of the last release.
-# It needs Linux, root, Go, a JDK 17, Maven and 8 GB of memory.
+# It needs Linux, root, Go, a JDK 25, Maven and 8 GB of memory.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 export CGO_ENABLED=0 REQUIRE=1

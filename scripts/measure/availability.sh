@@ -8,7 +8,7 @@
 # is a regular expression of the test names to run, such as ONLY=V1_ (V1 is V10, too). Let nothing else run meanwhile.
 #
 # Without ONLY it also enforces the latency limits that CI leaves out: those of the scripted disk faults and the histories (-latency), and those of
-# scripts/measure/failover.sh (latency=yes) for the stock clients in CLIENTS (default go,java-4.9.8,java-5.5.0).
+# scripts/measure/failover.sh (latency=yes) for the stock clients in CLIENTS (default go,java-4.9.8,java-5.5.1).
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -22,7 +22,7 @@ if [ "$events" -gt 0 ]; then
   if [ -z "${ONLY:-}" ]; then
     go test -count=1 -timeout 1h -v -parallel 1 ./test/cluster -run 'TestScripted|TestHistories' -scripted -histories 5 -latency |
       grep -E '^ *(---|scripted_test|histories_test)|^ok|^FAIL' || failed=1
-    scripts/measure/failover.sh latency=yes count="$events" rate=100 clients="${CLIENTS:-go,java-4.9.8,java-5.5.0}" out=/dev/null crash dead-leader || failed=1
+    scripts/measure/failover.sh latency=yes count="$events" rate=100 clients="${CLIENTS:-go,java-4.9.8,java-5.5.1}" out=/dev/null crash dead-leader || failed=1
   fi
   echo "load average after: $(cut -d' ' -f1-3 /proc/loadavg)"
 fi

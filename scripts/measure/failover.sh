@@ -20,7 +20,7 @@
 #   rate=4  queues=3  clients=(all but grpc-rust, which is slow to build); and dir, raftmq, journals and latency as below
 #
 # Options: count=20 (faults of each mode) pause=5 (seconds between faults) down=5 last=45 groups=1 rate=200 (messages a second)
-#   queues=8 (of the topic, in each group)  clients=go,java-5.5.0 (see compat-pair.sh; grpc-java and grpc-go are gRPC clients)
+#   queues=8 (of the topic, in each group)  clients=go,java-5.5.1 (see compat-pair.sh; grpc-java and grpc-go are gRPC clients)
 #   window=0s (the de-duplication window of the topics; with one and groups=1, no message of a Go or Java client may be stored twice)
 #   dir=(temporary)  port=23000  raftmq=(TEST_BINARY, or built)  out=failover.json  journals=(temporary; a directory that is named is kept)
 #   latency=no (yes: also enforce the limits that only an idle machine keeps)
@@ -34,9 +34,9 @@
 # the logs of the stopped members do not verify, or if a mode breaks its promise: see promise() below.
 set -euo pipefail
 
-count=20 pause=5 down=5 last=45 groups=1 rate=200 queues=8 window=0s clients=go,java-5.5.0 dir= port=23000 raftmq=${TEST_BINARY:-} out=failover.json journals= latency=no
+count=20 pause=5 down=5 last=45 groups=1 rate=200 queues=8 window=0s clients=go,java-5.5.1 dir= port=23000 raftmq=${TEST_BINARY:-} out=failover.json journals= latency=no
 setups=floating,haproxy,proxy,neither faults=kill,freeze,power,partition,rolling rest=33
-[[ " $* " != *" table "* ]] || count=3 last=40 rate=4 queues=3 clients=java-4.9.8,java-5.5.0,spring-2.3.6,go,cpp,node,grpc-java,grpc-go,grpc-python,grpc-node
+[[ " $* " != *" table "* ]] || count=3 last=40 rate=4 queues=3 clients=java-4.9.8,java-5.5.1,spring-2.3.6,go,cpp,node,grpc-java,grpc-go,grpc-python,grpc-node
 modes=()
 for argument in "$@"; do
   case $argument in

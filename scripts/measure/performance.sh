@@ -6,7 +6,7 @@
 #   scripts/measure/performance.sh prepare     only downloads and compiles, into ~/.cache/raftmq/performance
 #   scripts/measure/performance.sh -render     writes the tables again from docs/performance.jsonl
 #
-# It needs Linux with user namespaces and /dev/net/tun, ip, Go, a JDK 17, Maven, 20 GB of memory, and 40 GB in TMPDIR, on the disk under test.
+# It needs Linux with user namespaces and /dev/net/tun, ip, Go, a JDK 25, Maven, 20 GB of memory, and 40 GB in TMPDIR, on the disk under test.
 # RAFTMQ names a program to measure instead of this source. test/performance/doc.go describes the method.
 set -euo pipefail
 cd "$(dirname "$0")/../.."

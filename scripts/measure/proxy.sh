@@ -4,7 +4,7 @@
 #   scripts/measure/proxy.sh [ROUNDS]   default: 5
 #
 # Runs take turns, and each is compared with the direct one of its round. Let nothing else run meanwhile: a round takes 20 s, after WARM_UP (30) seconds for
-# each proxy. It needs Linux, a JDK 17 and Maven. TMPDIR is where the data lies, and TOOLS keeps the jars. PORT (25800) to PORT+199 are used, and RocketMQ's proxy
+# each proxy. It needs Linux, a JDK 25 and Maven. TMPDIR is where the data lies, and TOOLS keeps the jars. PORT (25800) to PORT+199 are used, and RocketMQ's proxy
 # listens on all interfaces. With 0 rounds it only fetches and builds.
 set -euo pipefail
 cd "$(dirname "$0")/../.."

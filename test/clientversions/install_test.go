@@ -86,7 +86,7 @@ func java(class, version string, artifacts ...string) ([]string, error) {
 
 	dir, err := installed(
 		map[string]string{"pom.xml": pom, "Driver.java": "testdata/Driver.java", class + ".java": "testdata/" + class + ".java"},
-		[]string{"mvn", "-q", "-B", "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies", "-DoutputDirectory=lib"},
+		[]string{"mvn", "-q", "-B", "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies", "-DoutputDirectory=lib"},
 		[]string{"javac", "-nowarn", "-proc:none", "-cp", "lib/*", "Driver.java", class + ".java"})
 	return []string{
 		"java", "-Xmx128m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Duser.home=.",

@@ -23,7 +23,7 @@ var (
 	tables      = flag.String("tables", "", "directory for the records of the scripted cases")
 	schedule    = flag.String("schedule", "", "schedule.json of a history to run again")
 	rate        = flag.Int("rate", fullRate, "messages a second in histories and scripted cases, and twice as many in cases of rot")
-	java        = flag.String("java", "", "version of the stock Java client with which to fill the disks, such as 5.5.0")
+	java        = flag.String("java", "", "version of the stock Java client with which to fill the disks, such as 5.5.1")
 	latency     = flag.Bool("latency", false, "also enforce the latency and throughput limits of histories and scripted cases; needs an idle machine")
 
 	runIntegrations = flag.Bool("integrations", false, "run the frameworks and old clients of docs/clients.md; needs a JDK of 17 or newer, and Maven")

@@ -23,7 +23,7 @@ type accessClient struct {
 }
 
 // accessClients are the Go client, and those that COMPAT_CLIENTS names as scripts/compat-pair.sh does: "java-4.9.8
-// java-5.5.0 spring-2.3.6 node". Those for Go and Node know no TLS; Spring's is the Java client again, so it speaks
+// java-5.5.1 spring-2.3.6 node". Those for Go and Node know no TLS; Spring's is the Java client again, so it speaks
 // nothing else. The C++ client runs in TestFeaturesWithCredentials only.
 func accessClients() (all []*accessClient) {
 	all = append(all, &accessClient{name: "go"})

@@ -72,7 +72,7 @@ func TestAccessOfStockClients(t *testing.T) {
 				a.want(a.shows(words[0], row.says), words[0], row.who, words[1:]...)
 			}
 		}
-		if a.name == "java-5.5.0" && !a.tls {
+		if a.name == "java-5.5.1" && !a.tls {
 			a.want("37 calls.", "dashboard", operator, "orders", "billing_java-5_5_0")
 		}
 		if !a.does("mqadmin") {

@@ -13,9 +13,9 @@
 //	NAMESRV_ADDR    a running cluster to test. Default: TestMain starts a three-node group and verifies its files afterwards
 //	TEST_BINARY     the raftmq program. Default: a build of this source tree
 //	PORT_BASE       the first of the 450 ports that the clusters use. Default: 23400
-//	COMPAT_JAVA     Java clients for the cases of java/, such as "4.9.8 5.5.0 spring-2.3.6". Default: none
+//	COMPAT_JAVA     Java clients for the cases of java/, such as "4.9.8 5.5.1 spring-2.3.6". Default: none
 //	COMPAT_CASES    names of the Java cases that TestJavaCases runs. Default: all
-//	COMPAT_CLIENTS  clients for TestAccessOfStockClients and TestFeaturesWithCredentials besides Go's, such as "java-5.5.0 node cpp". Default: none
+//	COMPAT_CLIENTS  clients for TestAccessOfStockClients and TestFeaturesWithCredentials besides Go's, such as "java-5.5.1 node cpp". Default: none
 //	REQUIRE         if not empty, a client that cannot be built fails its tests instead of skipping them
 //
 // A proxy relays no admin requests. If NAMESRV_ADDR is one, COMPAT_ADMIN_NAMESRV names the NameServers for those.

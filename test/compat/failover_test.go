@@ -73,7 +73,7 @@ func tell(applications []*application, line string) {
 	}
 }
 
-// TestApplicationsWhileLeadersDie has the Java clients that COMPAT_JAVA names, such as "4.9.8 5.5.0 spring-2.3.6", use
+// TestApplicationsWhileLeadersDie has the Java clients that COMPAT_JAVA names, such as "4.9.8 5.5.1 spring-2.3.6", use
 // side by side what a broker does for them, while two leaders die at bad moments. Authentication is on, and producers
 // and consumers are different users.
 func TestApplicationsWhileLeadersDie(t *testing.T) {

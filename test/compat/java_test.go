@@ -51,7 +51,7 @@ func requireClient(t *testing.T, name string) {
 	}
 }
 
-// javaClients returns the clients that COMPAT_JAVA names, such as "4.9.8 5.5.0 spring-2.3.6", and skips the test if
+// javaClients returns the clients that COMPAT_JAVA names, such as "4.9.8 5.5.1 spring-2.3.6", and skips the test if
 // there are none.
 func javaClients(t *testing.T) []string {
 	t.Helper()

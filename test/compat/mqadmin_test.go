@@ -26,10 +26,10 @@ var mqadminAll = flag.Bool("mqadmin-all", false, "TestMQAdminBesideOurs also run
 // TestMQAdminBesideOurs compares RocketMQ's mqadmin with ours: their options, and what they print.
 func TestMQAdminBesideOurs(t *testing.T) {
 	t.Parallel()
-	requireClient(t, "java-5.5.0")
+	requireClient(t, "java-5.5.1")
 	reserveJVMs(t, 1)
 	c := newOwnCluster(t, clusterOptions{})
-	stock := &stockAdmin{t: t, cluster: &c.cluster, version: "5.5.0"}
+	stock := &stockAdmin{t: t, cluster: &c.cluster, version: "5.5.1"}
 	compareOptions(t, c, stock)
 	names := mqadminNames(t, c)
 	for line := range strings.Lines(besides) {

@@ -18,7 +18,7 @@ import (
 	"github.com/raftmq/raftmq/test/compat/internal/frame"
 )
 
-var proxyWith = flag.String("proxy", "", `the clients with which TestClientsThroughAProxy runs, such as "go java-5.5.0 node cpp"`)
+var proxyWith = flag.String("proxy", "", `the clients with which TestClientsThroughAProxy runs, such as "go java-5.5.1 node cpp"`)
 
 // goSuite are the files whose tests of the shared cluster also run through a proxy.
 var goSuite = strings.Fields("produce order consume offset retry pull filter")

@@ -23,7 +23,7 @@ import (
 var static = flag.Bool("static", false, "run TestStreamsCountsAcrossAFailOver and TestStockClientsOnAStaticTopic")
 
 // staticClient is the version of the Java client and of mqadmin in TestStockClientsOnAStaticTopic.
-const staticClient = "5.5.0"
+const staticClient = "5.5.1"
 
 // wordCount is a running WordCount.java.
 type wordCount struct {

@@ -1,7 +1,7 @@
 // Package defaults checks that stock consumers with default settings miss no message, on three real nodes from
 // raftmq config init --secure.
 //
-//	go test -v ./test/defaults -java 5.5.0 [-rows 'push, Go']
+//	go test -v ./test/defaults -java 5.5.1 [-rows 'push, Go']
 //
 // It prints a table with a row for each kind of consumer, and a column for each event in its life. A cell says how many
 // messages the consumer group missed, how many the brokers counted as skipped, and whether the lag was right. It ends

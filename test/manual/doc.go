@@ -11,7 +11,7 @@
 //
 // Each page, or each part of a long one, gets an empty directory and a dev cluster of real processes. The commands run
 // as they are written, so the default ports must be free. TEST_BINARY names the program; otherwise it is built.
-// The pages with Java need Java 17 and Maven.
+// The pages with Java need Java 25 and Maven 3.10.
 //
 // Pages run one after the other, on one goroutine. A session owns its directory and its processes, and removes both.
 package main

@@ -118,8 +118,8 @@ func TestJavaClientsFollowAPromotion(t *testing.T) {
 		*standbyProgram = harness.Program(t)
 	}
 	if *standbyLibrary == "" {
-		*standbyLibrary = "../compat/java/target/5.5.0/lib"
-		harness.Must(t, exec.Command("../../scripts/compat-java.sh", "5.5.0", "build").Run())
+		*standbyLibrary = "../compat/java/target/5.5.1/lib"
+		harness.Must(t, exec.Command("../../scripts/compat-java.sh", "5.5.1", "build").Run())
 	}
 	tier := Start(t).Tier()
 	for _, mebibytes := range []int{*standbyHistory, 10 * *standbyHistory} {

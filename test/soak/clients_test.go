@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	compatJava, javaVersion = "../../scripts/compat-java.sh", "5.5.0"
+	compatJava, javaVersion = "../../scripts/compat-java.sh", "5.5.1"
 	compatV5                = "../../scripts/compat-v5.sh"
 
 	queues    = 2           // of a topic in each broker group

@@ -143,13 +143,13 @@ func checks(campaign bool) []phase {
 	realTime := phase{lanes: 3, stages: []stage{
 		{name: "commands", tests: &goTest{env: pick("", raceEnv), flags: pick("", "-race ") + "-p 3 -parallel 3 -timeout 20m", remainder: !campaign,
 			packages: "$(go list ./cmd/... | grep -v -e /histories -e /contract" + pick(" -e /agent", "") + ")"}},
-		{name: "remoting", tests: &goTest{env: `COMPAT_JAVA='4.9.8 5.5.0 spring-2.3.6' COMPAT_CLIENTS=java-5.5.0`,
+		{name: "remoting", tests: &goTest{env: `COMPAT_JAVA='4.9.8 5.5.1 spring-2.3.6' COMPAT_CLIENTS=java-5.5.1`,
 			dir: "test/compat", flags: "-timeout 20m", packages: "./..."}},
 		{name: "cluster", tests: &goTest{flags: "-parallel 3 -timeout 30m", packages: "./test/cluster",
 			args: "-scripted " + pick("-histories 5 -length 20s -rot 6 -rate 160", "-histories 10 -length 30s -rot 12")}},
 		{name: "upgrade", tests: &goTest{flags: "-parallel 4 -timeout 30m", packages: "./test/upgrade", args: pick("", "-all-releases")}},
 		{name: "failover", script: "scripts/measure/failover.sh " + pick("count=2 pause=1 last=5 rate=50", "count=5 pause=3 last=20 rate=100") +
-			" down=2 window=2m port=27000 clients=go,java-4.9.8,java-5.5.0,cpp,node out=/dev/null kill dead-leader"},
+			" down=2 window=2m port=27000 clients=go,java-4.9.8,java-5.5.1,cpp,node out=/dev/null kill dead-leader"},
 		{name: "grpc", tests: &goTest{dir: "test/compat/v5", flags: "-timeout 20m", packages: "."}},
 		{name: "applications", tests: &goTest{env: "PORT_BASE=28600", dir: "test/compat/v5", flags: "-timeout 20m -run TestApplications", packages: ".",
 			args: "-applications -request-timeout 10s"}},

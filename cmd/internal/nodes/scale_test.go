@@ -22,7 +22,7 @@ import (
 
 const (
 	javaScript  = "../../../scripts/compat-java.sh"
-	javaVersion = "5.5.0"
+	javaVersion = "5.5.1"
 	password    = "a password of the test"
 )
 

@@ -10,7 +10,7 @@
   <packaging>pom</packaging>
 
   <properties>
-    <rocketmq.version>5.5.0</rocketmq.version>
+    <rocketmq.version>5.5.1</rocketmq.version>
   </properties>
 
   <dependencies>
@@ -50,7 +50,7 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-dependency-plugin</artifactId>
-        <version>3.6.1</version>
+        <version>3.11.0</version>
       </plugin>
     </plugins>
   </build>

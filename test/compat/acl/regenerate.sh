@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Regenerates the golden tables in cmd/internal/access/testdata/rocketmq4 with the ACL module of RocketMQ 4.9.8.
-# Run it after changing an input file in that directory. Needs Java 11 or newer and Maven.
+# Run it after changing an input file in that directory. Needs Java 25 and Maven.
 set -euo pipefail
 
 cd "$(dirname "$0")"

@@ -31,7 +31,7 @@ var cluster group
 
 var brokerGroups = flag.Int("groups", 1, "number of broker groups, at most 3")
 
-var rocketMQ = flag.String("rocketmq", "", "NAMESRV,ENDPOINT of a running RocketMQ 5.5.0 without authentication, for TestPrioritiesOfRocketMQ, or for TestLiteTopics with -anonymous")
+var rocketMQ = flag.String("rocketmq", "", "NAMESRV,ENDPOINT of a running RocketMQ 5.5.1 without authentication, for TestPrioritiesOfRocketMQ, or for TestLiteTopics with -anonymous")
 
 func brokerName(i int) string { return fmt.Sprintf("RaftNode%02d", i) }
 

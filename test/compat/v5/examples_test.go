@@ -25,7 +25,7 @@ var examples = []example{
 	{"go", compileGo},
 	{"go-grpc", compileGo},
 	{"java", func(t *testing.T, source, out string) (producer, consumer []string) {
-		return compileJava(t, source, out, remotingJars(t, "5.5.0"), "example.OrderProducer", "example.OrderConsumer")
+		return compileJava(t, source, out, remotingJars(t, "5.5.1"), "example.OrderProducer", "example.OrderConsumer")
 	}},
 	{"java-grpc", func(t *testing.T, source, out string) (producer, consumer []string) {
 		build(t, "java")

@@ -210,7 +210,7 @@ func TestPrioritiesWhileTheLeaderDies(t *testing.T) {
 	t.Logf("each of %d consumers got all %d messages", len(all)+1, len(priorities))
 }
 
-// remotingRun is a process of PriorityRun.java with the Java client 5.5.0.
+// remotingRun is a process of PriorityRun.java with the Java client 5.5.1.
 type remotingRun struct {
 	in io.Writer
 
@@ -221,7 +221,7 @@ type remotingRun struct {
 // startRemoting starts the process, and checks that it has consumed the backlog of each broker group from the highest
 // priority to the lowest.
 func (s priorityServer) startRemoting(t *testing.T, topic string) *remotingRun {
-	const version, backlog = "5.5.0", 24
+	const version, backlog = "5.5.1", 24
 	if out, err := exec.Command(compatJava, version, "build").CombinedOutput(); err != nil {
 		missing(t, fmt.Errorf("%w: %s", err, out))
 	}

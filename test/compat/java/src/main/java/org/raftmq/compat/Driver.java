@@ -3,8 +3,7 @@ package org.raftmq.compat;
 import static org.raftmq.compat.Case.check;
 import static org.raftmq.compat.Cluster.FAIL_OVER;
 
-import com.alibaba.fastjson.JSON;
-import com.alibaba.fastjson.JSONObject;
+import com.google.gson.Gson;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
@@ -40,6 +39,8 @@ import org.apache.rocketmq.common.message.MessageQueue;
  * A send without "queues" is one call of a producer, see {@link DriverSends}.
  */
 final class Driver {
+    private static final Gson JSON = new Gson();
+
     private final DefaultMQProducer producer = new DefaultMQProducer("driver", Users.PUBLISHER.hook());
     private final DriverSends sends = new DriverSends(producer);
     private final Map<String, List<MessageQueue>> queuesByTopic = new ConcurrentHashMap<>();
@@ -50,49 +51,50 @@ final class Driver {
         driver.producer.start();
         BufferedReader in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         for (String line = in.readLine(); line != null; line = in.readLine()) {
-            JSONObject request = JSON.parseObject(line);
+            DriverRequest request = JSON.fromJson(line, DriverRequest.class);
             new Thread(() -> driver.answer(request)).start();
         }
         System.exit(0); // the client leaves threads behind
     }
 
-    private void answer(JSONObject request) {
-        JSONObject answer = new JSONObject().fluentPut("n", request.get("n"));
+    private void answer(DriverRequest request) {
+        Map<String, Object> answer = new HashMap<>();
+        answer.put("n", request.n());
         try {
-            String action = request.getString("do");
-            if (action.equals("send") && !request.containsKey("queues")) {
+            String action = request.action();
+            if (action.equals("send") && request.queues() == null) {
                 sends.send(request);
             } else if (action.equals("send")) {
                 answer.put("sent", send(request));
             } else if (action.equals("stop")) {
-                consumers.remove(request.getString("group")).close();
+                consumers.remove(request.group()).close();
             } else {
-                consumers.put(request.getString("group"), action.equals("push") || action.equals("orderly") ? push(request) : litePull(request));
+                consumers.put(request.group(), action.equals("push") || action.equals("orderly") ? push(request) : litePull(request));
             }
         } catch (Throwable e) {
             answer.put("error", e.toString());
         }
-        System.out.println(answer);
+        System.out.println(JSON.toJson(answer));
     }
 
-    private Map<String, Long> send(JSONObject request) throws Exception {
+    private Map<String, Long> send(DriverRequest request) throws Exception {
         Map<String, Long> sent = new HashMap<>();
         for (MessageQueue queue : queues(request)) {
-            String body = request.getString("body") + "@" + queue.getBrokerName() + "/" + queue.getQueueId();
-            Message message = new Message(queue.getTopic(), request.getString("tag"), body.getBytes(StandardCharsets.UTF_8));
+            String body = request.body() + "@" + queue.getBrokerName() + "/" + queue.getQueueId();
+            Message message = new Message(queue.getTopic(), request.tag(), body.getBytes(StandardCharsets.UTF_8));
             Cluster.eventually(FAIL_OVER, () -> producer.send(message, queue));
             sent.put(body, System.currentTimeMillis());
         }
         return sent;
     }
 
-    private List<MessageQueue> queues(JSONObject request) throws Exception {
-        String topic = request.getString("topic");
+    private List<MessageQueue> queues(DriverRequest request) throws Exception {
+        String topic = request.topic();
         if (!queuesByTopic.containsKey(topic)) {
             Cluster.eventually(FAIL_OVER, () -> queuesByTopic.put(topic, producer.fetchPublishMessageQueues(topic)));
         }
         List<MessageQueue> all = queuesByTopic.get(topic);
-        String which = request.getString("queues");
+        String which = request.queues();
         if (which.equals("all") || which.equals("first")) {
             return which.equals("all") ? all : all.subList(0, 1);
         }
@@ -100,11 +102,11 @@ final class Driver {
         return all.stream().filter(q -> (q.getQueueId() % 2 == 0) == which.equals("even")).collect(Collectors.toList());
     }
 
-    private AutoCloseable push(JSONObject request) throws Exception {
-        String instance = request.getString("group");
+    private AutoCloseable push(DriverRequest request) throws Exception {
+        String instance = request.group();
         DefaultMQPushConsumer consumer = Users.SUBSCRIBER.pushConsumer(instance.split("/")[0]);
-        consumer.subscribe(request.getString("topic"), request.getString("filter"));
-        if (request.getString("do").equals("orderly")) {
+        consumer.subscribe(request.topic(), request.filter());
+        if (request.action().equals("orderly")) {
             consumer.registerMessageListener((MessageListenerOrderly) (messages, context) ->
                 report(instance, messages) ? ConsumeOrderlyStatus.SUCCESS : ConsumeOrderlyStatus.SUSPEND_CURRENT_QUEUE_A_MOMENT);
         } else {
@@ -115,15 +117,15 @@ final class Driver {
         return consumer::shutdown;
     }
 
-    private AutoCloseable litePull(JSONObject request) throws Exception {
-        String instance = request.getString("group");
+    private AutoCloseable litePull(DriverRequest request) throws Exception {
+        String instance = request.group();
         DefaultLitePullConsumer consumer = new DefaultLitePullConsumer(instance.split("/")[0], Users.SUBSCRIBER.hook());
-        if (request.getString("do").equals("assign")) {
-            consumer.setSubExpressionForAssign(request.getString("topic"), request.getString("filter"));
+        if (request.action().equals("assign")) {
+            consumer.setSubExpressionForAssign(request.topic(), request.filter());
             consumer.start();
             consumer.assign(queues(request));
         } else {
-            consumer.subscribe(request.getString("topic"), request.getString("filter"));
+            consumer.subscribe(request.topic(), request.filter());
             consumer.start();
         }
         AtomicBoolean stops = new AtomicBoolean();

@@ -2,7 +2,6 @@ package org.raftmq.compat;
 
 import static org.raftmq.compat.Case.check;
 
-import com.alibaba.fastjson.JSONObject;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
@@ -28,19 +27,19 @@ final class DriverSends implements TransactionListener {
         this.producer = producer;
     }
 
-    void send(JSONObject request) throws Exception {
-        Message message = new Message(request.getString("topic"), request.getString("body").getBytes(StandardCharsets.UTF_8));
-        if (request.containsKey("after")) {
-            int level = DELAYS.indexOf(request.getInteger("after")) + 1;
+    void send(DriverRequest request) throws Exception {
+        Message message = new Message(request.topic(), request.body().getBytes(StandardCharsets.UTF_8));
+        if (request.after() != null) {
+            int level = DELAYS.indexOf(request.after()) + 1;
             check(level > 0, "the delay must be one of %s", DELAYS);
             message.setDelayTimeLevel(level);
         }
 
         SendResult result;
-        if (request.containsKey("verdict")) {
-            result = transactional().sendMessageInTransaction(message, request.getString("verdict"));
-        } else if (request.containsKey("lane")) {
-            result = producer.send(message, new SelectMessageQueueByHash(), request.getString("lane"));
+        if (request.verdict() != null) {
+            result = transactional().sendMessageInTransaction(message, request.verdict());
+        } else if (request.lane() != null) {
+            result = producer.send(message, new SelectMessageQueueByHash(), request.lane());
         } else {
             result = producer.send(message);
         }
