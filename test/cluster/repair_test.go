@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -27,17 +26,19 @@ func TestDamageOnAllMembersNeedsNoOperator(t *testing.T) {
 	o := paced(LoadOptions{Producers: 16})
 	o.Size = 4 << 10
 	l := c.StartLoad(o)
-	if err := l.AwaitAcks(1500); err != nil { // the first segment has left the caches
+	if err := l.AwaitAcks(1500); err != nil { // the first three segments have left the caches
 		t.Fatal(err)
 	}
 
-	// A repair replaces a whole record, so each of the six places needs its own. A record has one message of each
-	// producer, and one more for each timeout of a stalled leader. This distance allows for a stall of four seconds.
-	const distance = 600 << 10
+	// A repair replaces a whole record, so a member's two places lie in different segments. Each segment has at least
+	// 1 MiB, and stays whole on one member.
 	for i, n := range c.Nodes {
-		segment := filepath.Join(n.Dir(), "commitlog", strings.Repeat("0", 20))
-		at := int64(2*i+1) * distance
-		if err := errors.Join(FlipBit(segment, at), zeroPage(segment, at+distance)); err != nil {
+		segments, _ := filepath.Glob(filepath.Join(n.Dir(), "commitlog", "*[0-9]")) // the pattern is valid
+		if len(segments) <= len(c.Nodes) {
+			t.Fatalf("%s has only the segments %q", n.Name, segments)
+		}
+		flipped, zeroed := segments[i], segments[(i+1)%len(c.Nodes)]
+		if err := errors.Join(FlipBit(flipped, 200<<10), zeroPage(zeroed, 800<<10)); err != nil {
 			t.Fatal(err)
 		}
 	}
