@@ -73,7 +73,7 @@ func TestAccessOfStockClients(t *testing.T) {
 			}
 		}
 		if a.name == "java-5.5.1" && !a.tls {
-			a.want("37 calls.", "dashboard", operator, "orders", "billing_java-5_5_0")
+			a.want("37 calls.", "dashboard", operator, "orders", "billing_java-5_5_1")
 		}
 		if !a.does("mqadmin") {
 			return
