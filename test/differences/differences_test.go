@@ -24,7 +24,7 @@ func TestMain(m *testing.M) { harness.Main(m) }
 
 // startRocketMQ starts a NameServer and a broker with their defaults and further settings, and returns the NameServer's
 // address.
-func startRocketMQ(t *testing.T, settings string) string {
+func startRocketMQ(t *testing.T, settings string, environment ...string) string {
 	for _, tool := range []string{"java", "mvn"} {
 		if _, err := exec.LookPath(tool); err != nil {
 			harness.Missing(t, err)
@@ -33,6 +33,7 @@ func startRocketMQ(t *testing.T, settings string) string {
 	port := harness.FreeBase(t)
 	cmd := exec.Command("../../scripts/peers/rocketmq/single.sh", fmt.Sprint(port), t.TempDir())
 	cmd.Env = append(os.Environ(), "HEAP=512m", "SETTINGS="+settings, "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1")
+	cmd.Env = append(cmd.Env, environment...)
 	process := harness.Start(t, cmd)
 	t.Cleanup(func() { _ = process.Stop(syscall.SIGTERM) }) // only the script can end the broker, which has a session of its own
 	return fmt.Sprint("127.0.0.1:", port)

@@ -126,7 +126,15 @@ func TestCopiedRulesMeanTheSameOrTheCopySaysOtherwise(t *testing.T) {
 	if !*withRocketMQ {
 		t.Skip("needs -rocketmq")
 	}
-	theirNameServer, ourNameServer := startRocketMQ(t, accessSettings()), startRaftMQ(t)
+	for _, version := range []string{"5.5.0", "5.5.1"} { // the second one checks rules for more requests
+		t.Run(version, func(t *testing.T) {
+			t.Parallel()
+			compareRights(t, startRocketMQ(t, accessSettings(), "MAVEN_ARGS=-Drocketmq.version="+version), startRaftMQ(t))
+		})
+	}
+}
+
+func compareRights(t *testing.T, theirNameServer, ourNameServer string) {
 	passwordFile := harness.WriteFile(t, t.TempDir(), "password", passwordOf(superUser))
 	login := []string{"-n", ourNameServer, "--access-key", superUser, "--secret-key-file", passwordFile}
 	harness.MustRun(t, "user", "create", superUser, "--super", "--password-file", passwordFile, "-n", ourNameServer)

@@ -31,6 +31,7 @@ type account struct {
 	protocol.UserInfo
 	policies []protocol.PolicyInfo
 	cluster  string // the name of its cluster, if a rule needs that
+	version  int32  // of its broker, as an ordinal of MQVersion
 }
 
 // copiedUser is one entry in the output of raftmq acl copy.
@@ -155,8 +156,8 @@ func (c *copier) fetch(cmd *cobra.Command, names []string) ([]account, error) {
 }
 
 func readAccounts(ctx context.Context, broker admin.Leader, names []string, warnings io.Writer) (accounts []account, _ error) {
-	var users protocol.UserList
-	if err := broker.Query(ctx, protocol.CodeAuthListUser, &protocol.UserListHeader{}, &users); err != nil {
+	users, version, err := usersOfBroker(ctx, broker)
+	if err != nil {
 		return nil, err
 	}
 	for _, name := range names {
@@ -166,7 +167,7 @@ func readAccounts(ctx context.Context, broker admin.Leader, names []string, warn
 	}
 
 	var rules protocol.ACLList
-	err := broker.Query(ctx, protocol.CodeAuthListACL, &protocol.ACLListHeader{}, &rules)
+	err = broker.Query(ctx, protocol.CodeAuthListACL, &protocol.ACLListHeader{}, &rules)
 	if hasRemark(err, "MetadataProvider is not configured") {
 		fmt.Fprintln(warnings, "warning: the old broker stores no rules; before raftmq acl on, give its normal users some with raftmq acl allow")
 	} else if err != nil {
@@ -184,9 +185,19 @@ func readAccounts(ctx context.Context, broker admin.Leader, names []string, warn
 		if u.Password == "" {
 			return nil, fmt.Errorf("the broker does not return the password of %q; if it is raftmq, use raftmq export and raftmq apply", u.Username)
 		}
-		accounts = append(accounts, account{UserInfo: u, policies: policies[admin.UserSubject+u.Username]})
+		accounts = append(accounts, account{UserInfo: u, policies: policies[admin.UserSubject+u.Username], version: version})
 	}
 	return accounts, nil
+}
+
+// usersOfBroker returns a broker's users, and the version that its response announces.
+func usersOfBroker(ctx context.Context, broker admin.Leader) (users protocol.UserList, version int32, _ error) {
+	resp, err := broker.Invoke(ctx, protocol.CodeAuthListUser, &protocol.UserListHeader{}, nil)
+	if err != nil || len(resp.Body) == 0 {
+		return nil, 0, err
+	}
+	err = users.Decode(resp.Body)
+	return users, resp.Version, err
 }
 
 func hasRemark(err error, text string) bool {
@@ -248,7 +259,7 @@ func (c *copier) copyAccount(ctx context.Context, to *client.Client, a account, 
 
 	if !strings.EqualFold(a.UserType, "Super") {
 		both := rights{theirs: parseRules(a.policies, a.cluster), ours: parseRules(slices.Concat(present, missing), cluster)}
-		result.Differences = both.differences()
+		result.Differences = both.differences(operationsOf(a.version))
 	}
 	return nil
 }

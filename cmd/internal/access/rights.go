@@ -33,9 +33,9 @@ func (d difference) String() string {
 // rights are the rules of a user in RocketMQ and in this cluster.
 type rights struct{ theirs, ours access.Rules }
 
-// differences compares the two for all operations. A rule treats alike all names that it matches, and all addresses in
+// differences compares the two for each operation. A rule treats alike all names that it matches, and all addresses in
 // one of its sources, so a sample for each rule covers every request.
-func (r *rights) differences() (all []difference) {
+func (r *rights) differences(operations []operation) (all []difference) {
 	samples, addresses := r.samples(), r.addresses()
 	for _, op := range operations {
 		for _, allowsMore := range []bool{true, false} {
@@ -64,7 +64,7 @@ func (r *rights) compare(op operation, samples []sample, from netip.Addr, allows
 	for _, n := range op.needs {
 		isPossible := false
 		for _, s := range samples {
-			if s.on.Kind != n.kind {
+			if !n.concerns(s.on) {
 				continue
 			}
 			one, other := n.ours(&r.ours, s.on, from), n.theirs == 0 || rocketMQAllows(&r.theirs, s.on, n.theirs, from)
