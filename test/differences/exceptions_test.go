@@ -31,6 +31,7 @@ var exceptions = []exception{
 	{"A commit that is negative, or for a queue that does not exist", `^commit, (commitOffset "-1"|queueId "9")`, `refused with 29 `},
 	{"A consumer or a lock without a name", `^(heartbeat, body.clientID|lock, body.(clientId|consumerGroup)) (null|"")$`, `refused with 29 `},
 	{"A lock on a queue that does not exist", `^lock, (an unknown topic|body.mqSet \{\}|body.mqSet.(brokerName|topic) )`, `body.lockOKMQSet\[\]`},
+	{"A message id with another topic", `^view, an unknown topic`, `code 0 instead of 16 `},
 	{"An admin request without a required field", ` absent$`, `refused with 1 \(header field \w+ is missing`},
 	{"A setting that raftmq does not have", `^update (another key of the broker|NameServer) config`, `refused with 16 `},
 	{"A request that is [not supported](#not-supported)", `^(forbid a group|timer checkpoint|cold data control|read-ahead mode)`, `refused with 3 `},
