@@ -161,7 +161,11 @@ func (a *app) start(t *testing.T, turns chan struct{}) {
 
 func (a *app) addInstance(t *testing.T) {
 	trust := "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH=" + filepath.Join(a.site.dir, "tls", "ca.pem")
-	d := ownDriver(t, a.client, a.link.address, application, "DRIVER_TLS=1", trust)
+	endpoint := a.link.address
+	if a.client == "node" { // Node refuses the IP address that grpc-js would send as the server name of TLS
+		endpoint = strings.Replace(endpoint, "127.0.0.1", "localhost", 1)
+	}
+	d := ownDriver(t, a.client, endpoint, application, "DRIVER_TLS=1", trust)
 	t.Cleanup(d.kill)
 	a.instances = append(a.instances, d)
 	eventually(t, func() error { // on a busy machine, the first request of a process can time out
