@@ -39,8 +39,9 @@ var (
 	dependsOnMachine = regexp.MustCompile(`^raftmq (doctor|bench|events --since)`)
 	// javaTimeout happens to a cold JVM on a busy machine, because the examples keep the client's timeout of 3 s.
 	javaTimeout = regexp.MustCompile(`Remoting(TooMuchRequest|Timeout|SendRequest|Connect)Exception`)
-	// noise is what a reader does not see: Maven's escape sequences, and the JVM's note about javaOptions.
-	noise = regexp.MustCompile(`\x1b\[[\d;]*m|NOTE: Picked up JDK_JAVA_OPTIONS.*\n`)
+	// noise is what the pages leave out: Maven's escape sequences, the JVM's note about javaOptions, and its warning
+	// about the client's Netty.
+	noise = regexp.MustCompile(`\x1b\[[\d;]*m|NOTE: Picked up JDK_JAVA_OPTIONS.*\n|WARNING: .*(sun\.misc\.Unsafe|io\.netty\.).*\n`)
 )
 
 // session is a reader who follows one page in an empty directory.
