@@ -71,7 +71,9 @@ func buildIntegrations() error {
 		if err != nil {
 			return err
 		}
-		javac := exec.Command("javac", append([]string{"-J" + quickJVM[0], "-proc:none", "-cp", string(classPath), "-d", i.target()}, sources...)...)
+		// The Spring of Spring Cloud Stream's binder cannot read the classes of Java 25.
+		options := []string{"-J" + quickJVM[0], "--release", "21", "-proc:none", "-cp", string(classPath), "-d", i.target()}
+		javac := exec.Command("javac", append(options, sources...)...)
 		if err := makeFile(filepath.Join(i.target(), "org/raftmq/compat", i.class+".class"), javac, append(sources, jars)...); err != nil {
 			return err
 		}
