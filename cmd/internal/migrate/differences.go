@@ -175,7 +175,7 @@ func (c *comparison) sample(ctx context.Context, queues []measured, limit int64)
 			continue
 		}
 		var bytes, count int64
-		err := scan(ctx, c.from.NewPullConsumer(message.ToolsConsumerGroup), q.from, q.next, min(q.end, q.next+scanPage), func(m *message.Message) bool {
+		err := scan(ctx, newReader(c.from, message.ToolsConsumerGroup), q.from, q.next, min(q.end, q.next+scanPage), func(m *message.Message) bool {
 			bytes, count = bytes+int64(len(m.Body)+len(m.Properties)+2*len(topic)+copyOverhead), count+1
 			largest[topic] = max(largest[topic], int64(len(m.Body)))
 			return true

@@ -18,7 +18,8 @@
 // starts a copier for each queue (copier.go). A copier finds its place (place.go, light.go), then pulls and sends one
 // message after the other (send.go); RocketMQ's pop retries go to their group's retry topic (popretry.go). Offsets are
 // carried over behind the copiers (groups.go), and back after an offset reset (reset.go). A [Report] counts what can
-// still become a message in the old cluster (waiting*.go), and then what is left to copy (measure.go).
+// still become a message in the old cluster (waiting*.go), and then what is left to copy (measure.go). All messages are
+// read through reader.go.
 //
 // What is deleted in the new cluster meanwhile is restored, except for purged dead letters (deleted.go), and copies
 // that have expired after they were consumed (expired.go). An old queue that starts again is copied again (restart.go).

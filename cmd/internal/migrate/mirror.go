@@ -60,7 +60,7 @@ var (
 // Mirror continuously copies a source cluster to a target cluster.
 type Mirror struct {
 	from, to          *client.Client
-	originals, copies *client.PullConsumer
+	originals, copies *reader
 	lightSupport      sync.Map           // by the address of an old broker
 	lightRequests     singleflight.Group // likewise
 	boundsSlots       sync.Map           // by the name of an old broker: a channel with room for boundsAtOnce
@@ -86,8 +86,8 @@ func NewMirror(from, to *client.Client, o Options) *Mirror {
 	return &Mirror{
 		from:      from,
 		to:        to,
-		originals: from.NewPullConsumer(Group),
-		copies:    to.NewPullConsumer(Group),
+		originals: newReader(from, Group),
+		copies:    newReader(to, Group),
 		opts:      o,
 		carried:   map[reading]carried{},
 		census:    newCensus(from),

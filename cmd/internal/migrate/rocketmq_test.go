@@ -38,6 +38,7 @@ type rocketMQ struct {
 	refuses         map[int32]int32 // response codes by request code
 	before          func(code int32)
 	holds           func() bool // if set, decides whether a pull that waits stays unanswered or is refused
+	guardsRetries   bool        // as 5.5.1 with access control
 }
 
 func startRocketMQ(t *testing.T) *rocketMQ {
@@ -128,7 +129,18 @@ func (b *rocketMQ) answer(r *remoting.Request) *remoting.Command {
 		b.commit(text("consumerGroup"), topic, number("commitOffset"))
 	case protocol.CodeGetConsumerListByGroup:
 		return &remoting.Command{Code: protocol.SystemError, Remark: protocol.RemarkNoConsumers(text("consumerGroup"))}
+	case protocol.CodeQueryConsumeQueue: // here, a message's position is its offset
+		var units protocol.ConsumeQueueUnits
+		for at := number("index"); at < min(number("index")+number("count"), int64(len(stored))); at++ {
+			units.QueueData = append(units.QueueData, protocol.ConsumeQueueUnit{PhysicOffset: at})
+		}
+		return &remoting.Command{Body: units.Encode()}
+	case protocol.CodeViewMessageByID:
+		return &remoting.Command{Body: message.AppendStored(nil, stored[number("offset")])}
 	case protocol.CodePullMessage:
+		if b.guardsRetries && message.IsRetryTopic(topic) && topic != "%RETRY%"+text("consumerGroup") {
+			return &remoting.Command{Code: protocol.NoPermission, Remark: "retry topic does not match consumer group."}
+		}
 		if from := number("queueOffset"); from != int64(len(stored)) || number("suspendTimeoutMillis") == 0 {
 			return pulled(stored, from)
 		}

@@ -11,7 +11,7 @@ import (
 
 // scan calls visit for the messages of a queue in [from, end), until visit returns false. It passes over what retention
 // has removed. It fails if the broker does not deliver the rest, as a follower may that stands in for its leader.
-func scan(ctx context.Context, c *client.PullConsumer, q client.Queue, from, end offset.Queue, visit func(*message.Message) bool) error {
+func scan(ctx context.Context, c *reader, q client.Queue, from, end offset.Queue, visit func(*message.Message) bool) error {
 	r := client.NewPullRequest(q, from)
 	r.LeaderOnly, r.AsStored = true, true
 	for r.Offset < end {
@@ -37,7 +37,7 @@ func scan(ctx context.Context, c *client.PullConsumer, q client.Queue, from, end
 const scanPage = 32
 
 // scanBack calls visit for the messages of a queue in [first, end), the newest first, until visit returns false.
-func scanBack(ctx context.Context, c *client.PullConsumer, q client.Queue, first, end offset.Queue, visit func(*message.Message) bool) error {
+func scanBack(ctx context.Context, c *reader, q client.Queue, first, end offset.Queue, visit func(*message.Message) bool) error {
 	for size := offset.Queue(1); end > first; size = scanPage { // as a rule, the newest message is all that the caller needs
 		from := max(first, end-size)
 		var page []*message.Message

@@ -51,7 +51,7 @@ type pendingCounts struct {
 // census counts what can still become a message in the old cluster.
 type census struct {
 	client  *client.Client
-	reader  *client.PullConsumer    // the reader of system topics, as a group that every broker has: a dry run must not create one
+	reader  *reader                 // the reader of system topics, as a group that every broker has: a dry run must not create one
 	settle  time.Duration           // settleTime
 	expired map[string]offset.Queue // by broker: the messages of its timer topic before this offset are known not to wait
 }
@@ -59,7 +59,7 @@ type census struct {
 func newCensus(c *client.Client) *census {
 	return &census{
 		client:  c,
-		reader:  c.NewPullConsumer(message.ToolsConsumerGroup),
+		reader:  newReader(c, message.ToolsConsumerGroup),
 		settle:  settleTime,
 		expired: map[string]offset.Queue{},
 	}
