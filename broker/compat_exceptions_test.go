@@ -20,6 +20,7 @@ raftmq accepts what RocketMQ 5.5 accepts, unless that would lose or misread a me
 | A commit that is negative, or for a queue that does not exist | 29 | The consumer group would forget its place, or skip the first messages of a queue that is added later |
 | A consumer or a lock without a name | 29 | Consumers without a client id cannot share queues, and their locks would exclude nobody |
 | A lock on a queue that does not exist | Leaves the queue out | Nothing could record the lock, so two ordered consumers could hold it |
+| A message id with another topic | Returns the message, if the user may read its own topic | RocketMQ refuses it from 5.5.1 on, because it checks only the permission for the topic in the request |
 | An admin request without a required field | 1, with the field's name | RocketMQ takes null or 0, so that a reset without a time replays everything. Its tools always send these fields |
 | A setting that raftmq does not have | 16 | The setting would have no effect |
 | A request that is [not supported](#not-supported) | 3 | It is about a part of RocketMQ that raftmq does not have |
