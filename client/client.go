@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 
 	"github.com/raftmq/raftmq/internal/hostport"
 	"github.com/raftmq/raftmq/internal/nameservers"
+	"github.com/raftmq/raftmq/internal/reqcode"
 	"github.com/raftmq/raftmq/remoting"
 	"github.com/raftmq/raftmq/remoting/message"
 	"github.com/raftmq/raftmq/remoting/protocol"
@@ -150,6 +152,9 @@ func (c *Client) Invoke(ctx context.Context, addr string, code int32, header pro
 		if err != nil {
 			return nil, fmt.Errorf("request %d to %s: %w", code, addr, err)
 		}
+		if isUnknownToRocketMQ(code, resp) {
+			resp.Code, resp.Remark = protocol.RequestCodeNotSupported, protocol.RemarkNotSupported(code)
+		}
 		return resp, answer(addr, resp, ok...)
 	}
 	if repeatable[code] {
@@ -204,6 +209,12 @@ func command(code int32, header protocol.Header, body []byte) *remoting.Command 
 		cmd.Ext = header.AppendFields(nil)
 	}
 	return cmd
+}
+
+// isUnknownToRocketMQ reports whether a request of raftmq's own has met RocketMQ 5.5.1 with access control. That knows
+// no permission for it, and refuses it to every user before it finds that it does not support it.
+func isUnknownToRocketMQ(code int32, resp *remoting.Command) bool {
+	return reqcode.IsOwn(code) && resp.Code == protocol.NoPermission && strings.Contains(resp.Remark, "authorization context is empty")
 }
 
 // answer turns a refusal into an error.
