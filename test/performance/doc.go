@@ -11,7 +11,7 @@
 //
 // # Invariants
 //
-//  1. One system runs at a time. raftmq starts empty for each turn. JVMs are warmed up once
+//  1. One system runs at a time. raftmq starts empty for each turn. JVMs, the client's too, are warmed up once
 //     (warmup_linux.go), and are suspended between their turns. Dirty pages are written out between turns.
 //  2. Each broker process and each client has a session of its own, because Linux schedules a session as one group.
 //  3. Ratios compare samples of the same round.

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -44,7 +45,7 @@ func newTurn(s *system, loads ...load) *turn {
 }
 
 // plan returns the three parts of a run. Each ends before the next begins, so a time limit cuts the later ones. The
-// first begins with RocketMQ, whose warm-up is also that of the Java client. The mixed workload is last, because
+// first begins with RocketMQ, whose warm-up saves the Java client one of its own. The mixed workload is last, because
 // RocketMQ keeps its topics.
 func (r *runner) plan() (first, second, mixed []*turn) {
 	replicated := r.rocketMQSystem(rocketMQSync, "replicated.sh", 22100, "SYNC_FLUSH")
@@ -99,22 +100,33 @@ func runPlan(o *options, work string) error {
 	}
 
 	first, second, mixed := r.plan()
-	if err := r.runRounds(first, only, o.rounds, o.each); err != nil {
-		return err
-	}
-	if err := r.runRounds(second, only, o.rounds, o.each); err != nil {
-		return err
-	}
-	return r.runRounds(mixed, only, o.mixedRounds, o.mixedEach)
+	return r.runParts(selected(first, only), selected(second, only), selected(mixed, only))
 }
 
-func (r *runner) runRounds(turns []*turn, only *regexp.Regexp, rounds int, d time.Duration) error {
+// selected returns the turns of the systems whose names match.
+func selected(turns []*turn, only *regexp.Regexp) []*turn {
+	return slices.DeleteFunc(turns, func(t *turn) bool { return !only.MatchString(t.system.name) })
+}
+
+func (r *runner) runParts(first, second, mixed []*turn) error {
+	if r.rounds > 0 && len(first) > 0 {
+		if err := r.warmClient(first[0].system); err != nil {
+			return err
+		}
+	}
+	if err := r.runRounds(first, r.rounds, r.each); err != nil {
+		return err
+	}
+	if err := r.runRounds(second, r.rounds, r.each); err != nil {
+		return err
+	}
+	return r.runRounds(mixed, r.mixedRounds, r.mixedEach)
+}
+
+func (r *runner) runRounds(turns []*turn, rounds int, d time.Duration) error {
 	for round := range rounds {
 		r.round++
 		for _, t := range bench.Turns(round, turns) {
-			if !only.MatchString(t.system.name) {
-				continue
-			}
 			if err := r.takeUndisturbed(func() { r.take(t, d) }); err != nil {
 				return err
 			}

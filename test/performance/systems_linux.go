@@ -164,14 +164,7 @@ func (r *runner) rocketMQSystem(name, script string, port int, args ...string) *
 			if _, err := r.bench(s, r.warmUp/6, "e2e", "--warmup", "0s", "--rate", "3000", "-w", "16"); err != nil {
 				log.Printf("%s: warming up: %v", name, err)
 			}
-			err := r.withProducer("sustained", s.nameServer, []int{16, e2eThreads}, func(threads int) error {
-				_, _, _, err := r.java.send(threads, r.warmUp/6)
-				return err
-			})
-			if err != nil {
-				return err
-			}
-			return r.warmProducer(s, "remoting", s.nameServer, r.warmUp/2)
+			return r.warmRemoting(s)
 		},
 	}
 }

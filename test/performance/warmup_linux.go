@@ -13,6 +13,32 @@ const (
 	steadyCompilingMax = compilingShareMax / 2
 )
 
+// warmClient warms up the Java client on the system that has the first turn, unless that is a JVM, whose own warm-up
+// does so. The first samples would otherwise measure the client's compilers.
+func (r *runner) warmClient(first *system) error {
+	if first.warmUp != nil {
+		return nil
+	}
+	log.Printf("warming up the Java client on %s", first.name)
+	defer first.leave()
+	if err := r.enter(first); err != nil {
+		return err
+	}
+	return r.warmRemoting(first)
+}
+
+// warmRemoting runs the push consumer and the producer of the 4.x protocol.
+func (r *runner) warmRemoting(s *system) error {
+	err := r.withProducer("sustained", s.nameServer, []int{16, e2eThreads}, func(threads int) error {
+		_, _, _, err := r.java.send(threads, r.warmUp/6)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return r.warmProducer(s, "remoting", s.nameServer, r.warmUp/2)
+}
+
 // warmProducer warms up both the Java client and the server, for at least d and then until they are steady. One thread
 // leaves a core to their compilers.
 func (r *runner) warmProducer(s *system, protocol, address string, d time.Duration) error {
