@@ -63,7 +63,6 @@ type Mirror struct {
 	originals, copies *reader
 	lightSupport      sync.Map           // by the address of an old broker
 	lightRequests     singleflight.Group // likewise
-	boundsSlots       sync.Map           // by the name of an old broker: a channel with room for boundsAtOnce
 	opts              Options
 	finished          atomic.Bool                   // a look has found finishedGroup
 	stored            atomic.Pointer[storedOffsets] // as of the last look

@@ -139,23 +139,12 @@ func (l *copier) beginning(ctx context.Context, groups map[string]offset.Queue) 
 	return p, nil
 }
 
-// boundsAtOnce limits the copiers that ask one old broker for the bounds of their queues. RocketMQ answers in its 16
-// threads for admin requests, which its other clients need too.
-const boundsAtOnce = 8
-
 func (l *copier) oldBounds(ctx context.Context) (first, end offset.Queue, err error) {
-	shared, _ := l.m.boundsSlots.LoadOrStore(l.from.Broker, make(chan struct{}, boundsAtOnce))
-	slots := shared.(chan struct{})
-	slots <- struct{}{}
-	defer func() { <-slots }()
-
-	if first, err = l.m.from.MinOffset(ctx, l.from); err == nil {
-		end, err = l.m.from.MaxOffset(ctx, l.from)
+	held, err := l.m.originals.bounds(ctx, l.from)
+	if err == nil && held.Min > 0 && l.kind.Is(topicattr.Compacted) {
+		held.Min, err = l.firstSurvivor(ctx, held.Min)
 	}
-	if err == nil && first > 0 && l.kind.Is(topicattr.Compacted) {
-		first, err = l.firstSurvivor(ctx, first)
-	}
-	return first, end, err
+	return held.Min, held.Max, err
 }
 
 // firstSurvivor returns where a compacted queue begins. RocketMQ reports the minimum offset of its common log, but

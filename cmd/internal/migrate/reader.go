@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"github.com/raftmq/raftmq/client"
@@ -20,7 +20,14 @@ const (
 	remarkForeignRetries = "retry topic does not match consumer group"
 	// lookUpEvery is how often an idle retry queue is read then, because no admin request waits for a message.
 	lookUpEvery = time.Second
+	// adminRequestsAtOnce limits a reader's admin requests to one broker. RocketMQ answers them in 16 threads, which its
+	// other clients need too.
+	adminRequestsAtOnce = 8
 )
+
+// errNotOnDisk means that a broker does not list an offset within the bounds of a queue. With tiered storage, the
+// bounds include the tier, which admin requests do not read.
+var errNotOnDisk = errors.New("the broker has no entry there on its own disk; if it is in tiered storage, only its consumer group can read it")
 
 // reader reads the queues of a cluster as they are stored, without a filter, and commits nothing.
 //
@@ -31,21 +38,22 @@ type reader struct {
 	client   *client.Client
 	consumer *client.PullConsumer
 
-	looksUpRetries atomic.Bool // a broker has refused such a pull
+	refusers sync.Map // the names of the brokers that have refused such a pull
+	slots    sync.Map // by the name of a broker: a channel with room for adminRequestsAtOnce
 }
 
 func newReader(c *client.Client, group string) *reader {
 	return &reader{client: c, consumer: c.NewPullConsumer(group)}
 }
 
-// Pull reads once. It may find no new message before the request's wait is over.
+// Pull reads once.
 func (r *reader) Pull(ctx context.Context, request client.PullRequest) (client.PullResult, error) {
-	if r.looksUpRetries.Load() && message.IsRetryTopic(request.Queue.Topic) {
+	if _, refuses := r.refusers.Load(request.Queue.Broker); refuses && message.IsRetryTopic(request.Queue.Topic) {
 		return r.lookUp(ctx, request)
 	}
 	got, err := r.consumer.Pull(ctx, request)
 	if refused, ok := errors.AsType[*client.ResponseError](err); ok && strings.Contains(refused.Remark, remarkForeignRetries) {
-		r.looksUpRetries.Store(true)
+		r.refusers.Store(request.Queue.Broker, true)
 		return r.lookUp(ctx, request)
 	}
 	return got, err
@@ -56,12 +64,7 @@ func (r *reader) lookUp(ctx context.Context, request client.PullRequest) (got cl
 	q, at := request.Queue, request.Offset
 	got.Bounds, err = r.bounds(ctx, q)
 	if err == nil && at == got.Bounds.Max && request.Wait > 0 {
-		select {
-		case <-ctx.Done():
-			return got, ctx.Err()
-		case <-time.After(min(request.Wait, lookUpEvery)):
-		}
-		got.Bounds, err = r.bounds(ctx, q)
+		got.Bounds, err = r.awaitChange(ctx, q, got.Bounds, request.Wait)
 	}
 	if err != nil {
 		return got, err
@@ -85,7 +88,40 @@ func (r *reader) lookUp(ctx context.Context, request client.PullRequest) (got cl
 	return got, err
 }
 
+// admit waits until a broker may get a further admin request.
+func (r *reader) admit(broker string) (release func()) {
+	shared, _ := r.slots.LoadOrStore(broker, make(chan struct{}, adminRequestsAtOnce))
+	slots := shared.(chan struct{})
+	slots <- struct{}{}
+	return func() { <-slots }
+}
+
+// awaitChange returns the bounds of a queue when its end has moved, or the known ones after the wait.
+func (r *reader) awaitChange(ctx context.Context, q client.Queue, known offset.Range, wait time.Duration) (offset.Range, error) {
+	for ; wait > 0; wait -= lookUpEvery {
+		select {
+		case <-ctx.Done():
+			return known, ctx.Err()
+		case <-time.After(min(wait, lookUpEvery)):
+		}
+		end, err := r.end(ctx, q)
+		if err != nil {
+			return known, err
+		}
+		if end != known.Max {
+			return r.bounds(ctx, q)
+		}
+	}
+	return known, nil
+}
+
+func (r *reader) end(ctx context.Context, q client.Queue) (offset.Queue, error) {
+	defer r.admit(q.Broker)()
+	return r.client.MaxOffset(ctx, q)
+}
+
 func (r *reader) bounds(ctx context.Context, q client.Queue) (held offset.Range, err error) {
+	defer r.admit(q.Broker)()
 	if held.Min, err = r.client.MinOffset(ctx, q); err == nil {
 		held.Max, err = r.client.MaxOffset(ctx, q)
 	}
@@ -106,6 +142,7 @@ func (r *reader) master(ctx context.Context, q client.Queue) (string, error) {
 
 // messages returns at least one and at most count messages from an offset on, without a gap.
 func (r *reader) messages(ctx context.Context, addr string, q client.Queue, from offset.Queue, count int32) ([]*message.Message, error) {
+	defer r.admit(q.Broker)()
 	header := &protocol.ConsumeQueueHeader{Topic: q.Topic, QueueID: q.ID, Index: int64(from), Count: count}
 	resp, err := r.client.Invoke(ctx, addr, protocol.CodeQueryConsumeQueue, header, nil)
 	var units protocol.ConsumeQueueUnits
@@ -113,7 +150,7 @@ func (r *reader) messages(ctx context.Context, addr string, q client.Queue, from
 		err = units.Decode(resp.Body)
 	}
 	if err == nil && len(units.QueueData) == 0 {
-		err = errors.New("it has no entry there")
+		err = errNotOnDisk
 	}
 	if err != nil {
 		return nil, fmt.Errorf("list %v from offset %d: %w", q, from, err)

@@ -63,3 +63,70 @@ func TestALookUpOfRetriesSkipsNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyABrokerThatRefusesPullsGetsLookUps(t *testing.T) {
+	b, q := startGuardedRetries(t, "%RETRY%billing")
+	r := newReader(b.Client, Group)
+	if _, err := r.Pull(t.Context(), client.NewPullRequest(q, 1)); err != nil {
+		t.Fatal(err)
+	}
+
+	b.change(func() {
+		b.name, b.guardsRetries = "broker-b", false
+		b.refuses[protocol.CodeQueryConsumeQueue] = protocol.NoPermission
+		b.storeBodies("%RETRY%shipping", "a", "b")
+	})
+	other := client.Queue{Topic: "%RETRY%shipping", Broker: "broker-b"}
+	if got, err := r.Pull(t.Context(), client.NewPullRequest(other, 1)); err != nil || len(got.Messages) != 1 {
+		t.Errorf("got %+v, %v; want one message", got, err)
+	}
+}
+
+func TestAnIdleRetryQueueCostsOneRequestInEachRound(t *testing.T) {
+	const topic = "%RETRY%billing"
+	for name, tt := range map[string]struct {
+		arrivesAt int // the request for the queue's end that finds a new message
+		wait      time.Duration
+		want      client.PullStatus
+		requests  int
+	}{
+		"nothing arrives":   {0, lookUpEvery + time.Millisecond, client.NoNewMessage, 2 + 2},
+		"a message arrives": {2, time.Hour, client.Found, 2 + 1 + 2},
+	} {
+		b, q := startGuardedRetries(t, topic)
+		requests := map[int32]int{}
+		b.change(func() {
+			b.before = func(code int32) {
+				requests[code]++
+				if code == protocol.CodeGetMaxOffset && requests[code] == tt.arrivesAt {
+					b.storeBodies(topic, "f")
+				}
+			}
+		})
+		request := client.NewPullRequest(q, 5)
+		request.Wait = tt.wait
+		got, err := newReader(b.Client, Group).Pull(t.Context(), request)
+
+		b.change(func() {
+			count := requests[protocol.CodeGetMinOffset] + requests[protocol.CodeGetMaxOffset]
+			if err != nil || got.Status != tt.want || count != tt.requests {
+				t.Errorf("%s: got %+v, %v after %d requests for offsets; want %+v", name, got, err, count, tt)
+			}
+		})
+	}
+}
+
+func TestConsumedRetriesInTieredStorageDoNotStopTheCopy(t *testing.T) {
+	const topic = "%RETRY%billing"
+	old, new := startRocketMQ(t), startOne(t)
+	old.change(func() {
+		old.guardsRetries, old.tieredBefore = true, 2
+		old.groups = []string{"billing"}
+		old.storeBodies("orders", "1")
+		old.commit("billing", "orders", 1)
+		old.storeBodies(topic, "a", "b", "c")
+		old.commit("billing", topic, 2)
+	})
+	once(t, old.Client, new.Client)
+	new.has("billing", topic, "c")
+}

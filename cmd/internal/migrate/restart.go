@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"time"
@@ -69,6 +70,9 @@ func (l *copier) pullOne(ctx context.Context, at offset.Queue) (client.PullResul
 // lookUp compares a landmark with the old queue, and returns the landmark of what it has found there.
 func (l *copier) lookUp(ctx context.Context, mark landmark) (finding, landmark, error) {
 	got, err := l.pullOne(ctx, mark.at)
+	if errors.Is(err, errNotOnDisk) {
+		return expired, landmark{}, nil
+	}
 	if err != nil {
 		return 0, landmark{}, fmt.Errorf("read from the old cluster: %w", err)
 	}

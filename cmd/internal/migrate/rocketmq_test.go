@@ -39,6 +39,7 @@ type rocketMQ struct {
 	before          func(code int32)
 	holds           func() bool // if set, decides whether a pull that waits stays unanswered or is refused
 	guardsRetries   bool        // as 5.5.1 with access control
+	tieredBefore    int64       // admin requests do not list the messages before this offset
 }
 
 func startRocketMQ(t *testing.T) *rocketMQ {
@@ -130,6 +131,9 @@ func (b *rocketMQ) answer(r *remoting.Request) *remoting.Command {
 	case protocol.CodeGetConsumerListByGroup:
 		return &remoting.Command{Code: protocol.SystemError, Remark: protocol.RemarkNoConsumers(text("consumerGroup"))}
 	case protocol.CodeQueryConsumeQueue: // here, a message's position is its offset
+		if number("index") < b.tieredBefore {
+			return &remoting.Command{}
+		}
 		var units protocol.ConsumeQueueUnits
 		for at := number("index"); at < min(number("index")+number("count"), int64(len(stored))); at++ {
 			units.QueueData = append(units.QueueData, protocol.ConsumeQueueUnit{PhysicOffset: at})
