@@ -28,7 +28,7 @@ type readme struct {
 var readmes = []readme{
 	{
 		file:         "README.md",
-		introduction: "These figures are those of %s and %s, from one run:",
+		introduction: "These are the medians of %s and %s, measured in turns:",
 		columns:      []string{"raftmq, three nodes", "RocketMQ, replicated, `SYNC_FLUSH`", "The same, `ASYNC_FLUSH`"},
 		rows: []string{
 			"Sends per second, 1 Java thread",
@@ -40,7 +40,7 @@ var readmes = []readme{
 	},
 	{
 		file:         "README.zh-CN.md",
-		introduction: "以下是 %s 和 %s 在同一次测量中的数字：",
+		introduction: "以下是 %s 和 %s 轮流测量所得的中位数：",
 		columns:      []string{"raftmq，三节点", "RocketMQ，主从复制，`SYNC_FLUSH`", "同左，`ASYNC_FLUSH`"},
 		rows: []string{
 			"每秒发送数，1 个 Java 线程",
