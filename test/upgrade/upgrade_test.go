@@ -196,7 +196,11 @@ func (g *group) checkLate(late delayed) {
 	copies, early := 0, false
 	for _, s := range came {
 		copies += int(s.Bounds.Max)
-		early = early || s.LastUpdate.Before(late.sent.Add(lateAfter).Truncate(time.Millisecond))
+		cameBy := s.LastUpdate
+		if s.Bounds.Min == s.Bounds.Max { // a small retention has removed it already, and its store time with it
+			cameBy = time.Now()
+		}
+		early = early || cameBy.Before(late.sent.Add(lateAfter).Truncate(time.Millisecond))
 	}
 	if copies > late.copies || early {
 		g.t.Errorf("of one message, sent at %v in %d attempts with a delay of %v, there is %+v", late.sent, late.copies, lateAfter, came)
