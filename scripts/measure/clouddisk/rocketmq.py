@@ -10,7 +10,7 @@ from cluster import NODES, Cluster
 from disks import run
 
 SCRIPT = Path(__file__).parents[2] / "peers/rocketmq/replicated.sh"
-SYS_PROCESS_MADVISE, MADV_PAGEOUT = 440, 21
+SYS_PIDFD_OPEN, SYS_PROCESS_MADVISE, MADV_PAGEOUT = 434, 440, 21
 
 
 class RocketMQ(Cluster):
@@ -48,9 +48,12 @@ class RocketMQ(Cluster):
 
 def page_out_log(pid: int) -> None:
     """Unmaps the pages of a broker's log, which otherwise stay in the page cache."""
-    process = os.pidfd_open(pid)
+    libc = ctypes.CDLL(None, use_errno=True)
+    process = libc.syscall(SYS_PIDFD_OPEN, pid, 0)  # a Python that was built for old kernels has no os.pidfd_open
+    if process < 0:
+        raise OSError(ctypes.get_errno(), f"cannot open process {pid}")
     for line in Path(f"/proc/{pid}/maps").read_text().splitlines():
         if "/store/commitlog/" in line:
             begin, end = (int(address, 16) for address in line.split()[0].split("-"))
-            ctypes.CDLL(None).syscall(SYS_PROCESS_MADVISE, process, (ctypes.c_size_t * 2)(begin, end - begin), 1, MADV_PAGEOUT, 0)
+            libc.syscall(SYS_PROCESS_MADVISE, process, (ctypes.c_size_t * 2)(begin, end - begin), 1, MADV_PAGEOUT, 0)
     os.close(process)
