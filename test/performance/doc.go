@@ -11,8 +11,8 @@
 //
 // # Invariants
 //
-//  1. One system runs at a time. raftmq starts empty for each turn. JVMs, the client's too, are warmed up once
-//     (warmup_linux.go), and are suspended between their turns. Dirty pages are written out between turns.
+//  1. One system runs at a time. raftmq starts empty for each turn. All JVMs are warmed up once (warmup_linux.go),
+//     and those of servers are suspended between their turns. Dirty pages are written out between turns.
 //  2. Each broker process and each client has a session of its own, because Linux schedules a session as one group.
 //  3. Ratios compare samples of the same round.
 //  4. A system that fails loses only its own samples, and makes the exit code 1.
