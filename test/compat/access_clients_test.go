@@ -122,6 +122,9 @@ func (a *accessClient) start(t *testing.T, c *ownCluster) {
 		options = append(options, "-Dtls.enable=true", "-Dtls.test.mode.enable=false", "-Dtls.client.authServer=true",
 			"-Dtls.client.trustCertPath="+filepath.Join(c.certificates, "ca.pem"))
 	}
+	if strings.HasPrefix(a.name, "spring-") { // as docs/clients.md says for Netty 4.2
+		options = append(options, "-Dio.netty.handler.ssl.defaultEndpointVerificationAlgorithm=NONE")
+	}
 	process := exec.CommandContext(t.Context(), compatPair, a.name, c.namesrvList(), "access")
 	process.Env = append(os.Environ(), "JAVA_OPTS="+strings.Join(options, " "))
 	var why strings.Builder
