@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -44,8 +43,8 @@ type engine struct {
 	appends    *wait.Pulse                    // touched when the log grows
 
 	current   atomic.Pointer[instance]
-	mu        sync.Mutex // held while an instance is made, replaced or stopped
-	ended     bool       // mu: no instance is made any more
+	mu        wait.Lock // held while an instance is made, replaced or stopped
+	ended     bool      // mu: no instance is made any more
 	switching atomic.Bool
 }
 
