@@ -11,9 +11,9 @@ import (
 
 // The stop has to wait for the disk. If it waits on a sync.Mutex, virtual time stands still and the test hangs.
 func TestAMemberStopsAtEveryStepOfAnInstall(t *testing.T) {
-	const stride, stepsMin = 4, 20
+	const stepsMin = 20
 	step := int64(1)
-	for isReached := true; isReached; step += stride {
+	for isReached := true; isReached; step++ {
 		bubble(t, func(t *testing.T, c *testCluster) {
 			f, want := c.leaveBehind(8)
 			reached, remove := slowInstall(c.nodes[f.name].fs, step)
