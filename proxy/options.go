@@ -20,8 +20,8 @@ type Options struct {
 	// Members are the members of broker groups in this process, by the name of the group. Each serves a connection as it
 	// serves those to its client port.
 	Members map[string]func(ctx context.Context, conn net.Conn) error
-	// MemberFailed reports whether one of Members has failed. Requests for its broker group then go to other nodes.
-	// Optional.
+	// MemberFailed reports whether one of Members has failed, or cannot serve for now. Requests for its broker group then
+	// go to other nodes. Optional.
 	MemberFailed func(group string) bool
 	// Dial opens connections to NameServers and brokers. Default TCP.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)

@@ -60,6 +60,9 @@ func (n *Node) WaitApplied(ctx context.Context, index offset.Index) error {
 // Leadership returns the current knowledge and a channel that is closed when it changes.
 func (n *Node) Leadership() (Leadership, <-chan struct{}) { return n.leadership.get() }
 
+// Installing reports whether this member is replacing its log and state by a snapshot. It knows no leader meanwhile.
+func (n *Node) Installing() bool { return n.engine.switching.Load() }
+
 // LeaseValid reports whether this member is the leader and heard from a quorum within the lease, by the monotonic
 // clock. It is false while leadership is being handed over and while storage is stalled. It costs two atomic reads.
 func (n *Node) LeaseValid() bool { return n.lease.valid() }

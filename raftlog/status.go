@@ -101,7 +101,7 @@ func (n *Node) Status() Status {
 			}
 		}
 	}
-	if n.engine.switching.Load() {
+	if n.Installing() {
 		s.State = "installing"
 	}
 	return s

@@ -78,7 +78,8 @@ func (m *Member) withProxy(p *process) (run func(context.Context) error, err err
 		return nil, err
 	}
 	port, err := proxy.New(proxy.Options{Listener: ln, NameServers: c.nameServers(), Dial: p.host.Dial, Logger: c.logger(m.name),
-		Members: map[string]func(context.Context, net.Conn) error{c.group: p.broker.ServeConn}})
+		Members:      map[string]func(context.Context, net.Conn) error{c.group: p.broker.ServeConn},
+		MemberFailed: func(string) bool { return !p.broker.CanServe() }})
 	if err != nil {
 		return nil, err
 	}

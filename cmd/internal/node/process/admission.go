@@ -141,8 +141,8 @@ func (m *member) raftPeers() (peers []raftlog.Peer) {
 	return peers
 }
 
-// knowsUsers reports whether the member runs, and can check credentials.
-func (m *member) knowsUsers() bool {
+// canServe reports whether the member runs, and can serve or forward requests.
+func (m *member) canServe() bool {
 	b, _ := m.Broker()
-	return b != nil && b.KnowsUsers()
+	return b != nil && b.CanServe()
 }

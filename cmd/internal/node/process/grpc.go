@@ -43,7 +43,7 @@ func (m *members) grpc(asked context.Context) ([]service, error) {
 	for _, member := range m.all { // members that are added later are reached like those of other nodes
 		o.Members[member.group.Name], byGroup[member.group.Name] = member.serveConn, member
 	}
-	o.MemberFailed = func(group string) bool { return !byGroup[group].knowsUsers() || byGroup[group].isMovingAway() }
+	o.MemberFailed = func(group string) bool { return !byGroup[group].canServe() || byGroup[group].isMovingAway() }
 
 	p, err := proxy.New(o)
 	if err != nil {
