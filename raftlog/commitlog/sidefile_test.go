@@ -3,9 +3,9 @@ package commitlog
 import (
 	"errors"
 	"path"
-	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/raftmq/raftmq/internal/offset"
 	"github.com/raftmq/raftmq/internal/vfs"
@@ -100,29 +100,21 @@ func TestResetKeepsTheOldSegmentsUntilTheFirstAppend(t *testing.T) {
 }
 
 func TestTruncationRemovesIndexFilesThatBecomeFalse(t *testing.T) {
-	m := vfs.NewMem()
-	o := small(m)
-	l := mustOpen(t, o)
-	must(t, l.Append(entriesFrom(1, 1, 900, 900, 900, 900, 900, 900, 900)))
-	l.writeIndexes()
-	must(t, l.TruncateSuffix(5))
-
-	l.housekeeping.Lock() // the keeper may write the index file of the segment that was cut again, at any time
-	defer l.housekeeping.Unlock()
-	var indexes []offset.Physical
-	for _, name := range files(t, m, o.Dir) {
-		first, ok := parseIndexName(name)
-		if !ok {
-			continue
+	synctest.Test(t, func(t *testing.T) {
+		m := vfs.NewMem()
+		o := small(m)
+		l := mustOpen(t, o)
+		must(t, l.Append(entriesFrom(1, 1, 900, 900, 900, 900, 900, 900, 900)))
+		synctest.Wait() // the keeper writes the index files, and sleeps: its next round would index the cut segment again
+		must(t, l.TruncateSuffix(5))
+		var indexes []offset.Physical
+		for _, name := range files(t, m, o.Dir) {
+			if first, ok := parseIndexName(name); ok {
+				indexes = append(indexes, first)
+			}
 		}
-		indexes = append(indexes, first)
-		content, err := readIndexFile(m, indexName(o.Dir, first), 7)
-		must(t, err)
-		if end := indexEnd(content, place{position: first}).position; end > l.next.position {
-			t.Fatalf("%s ends at %d, and the log at %d", name, end, l.next.position)
+		if len(indexes) != 1 || indexes[0] != 0 {
+			t.Fatal("index files:", indexes)
 		}
-	}
-	if !slices.Contains(indexes, 0) {
-		t.Fatal("the index file of the untouched segment is gone:", indexes)
-	}
+	})
 }
