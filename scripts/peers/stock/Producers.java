@@ -7,6 +7,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.LongAdder;
 import org.apache.rocketmq.client.apis.ClientConfiguration;
 import org.apache.rocketmq.client.apis.ClientServiceProvider;
@@ -122,11 +123,22 @@ public class Producers {
             producer.close();
             consumer.close();
         };
-        for (int i = 0; i < 64; i++) { // a new consumer looks for its queues after a second
+        long deadline = System.nanoTime() + TimeUnit.MINUTES.toNanos(1); // a consumer looks for its queues every 20 s
+        while (!deliversFromEveryQueue()) {
+            if (System.nanoTime() - deadline > 0) {
+                execute(new String[] {"close"});
+                throw new TimeoutException("the consumer did not read all queues within a minute");
+            }
+        }
+    }
+
+    /** Sends more messages than the topic has queues, and reports whether the consumer got them all. */
+    private static boolean deliversFromEveryQueue() throws Exception {
+        for (int i = 0; i < 64; i++) {
             window.acquire();
             sender.call();
         }
-        missing();
+        return missing() == 0;
     }
 
     private static ClientConfiguration withoutTls(String endpoint) {
