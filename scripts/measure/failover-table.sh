@@ -107,7 +107,7 @@ start_cluster() {
 }
 
 start_clients() {
-  local client pair options pairs=()
+  local client pair pairs=()
   for client in ${clients//,/ }; do
     case $client in
     java-*) for pair in ${kinds//,/ }; do pairs+=("$client-$pair"); done ;;
@@ -117,23 +117,34 @@ start_clients() {
   for pair in "${pairs[@]}"; do ROCKETMQ_ACCESS_KEY=admin create_topic "$setup-${pair//[^a-z0-9]/-}"; done
   [ "$setup" != proxy ] || namesrv=127.0.0.1:8080
   lanes=3 patience=240 # a lane for each broker group; clients wait for two polls to start
-  for client in ${clients//,/ }; do
-    case $client in
-    java-*) options=(epoch="$epoch" kinds="$kinds" topic="$setup-${client//[^a-z0-9]/-}-KIND" journal="$journals/$setup-$client-KIND.jsonl") ;;
-    go) options=(epoch="$epoch") ;;
-    cpp) options=(queues="$queues" groups=3) ;;
-    *) options=() ;;
-    esac
-    case $setup-$client in
-    neither-java-*) options+=(poll=5000 producer.sendLatencyFaultEnable=true) ;;
-    neither-go) options+=(producer.retry="$queues") ;;
-    esac
-    JAVA_TOOL_OPTIONS=-XX:-UsePerfData start "$client" "$setup" "${options[@]}" # its file is named by the pid, which repeats across the set-ups
-    renice --priority $(($(nice) + 8)) -p "${pids[$client]}" >/dev/null # busy clients must not cause elections
-  done
-  for pair in "${pairs[@]}"; do eventually "$pair gets messages" grep -q '"delivered"' "$journals/$setup-$pair.jsonl"; done
+  for client in ${clients//,/ }; do start_client "$client"; done
+  for pair in "${pairs[@]}"; do eventually "$pair gets messages" gets_messages "$pair"; done
   sleep 20 # until the next rebalance has found the retry topics too
   : >"$journals/$setup.faults"
+}
+
+start_client() {
+  local options=()
+  case $1 in
+  java-*) options=(epoch="$epoch" kinds="$kinds" topic="$setup-${1//[^a-z0-9]/-}-KIND" journal="$journals/$setup-$1-KIND.jsonl") ;;
+  go) options=(epoch="$epoch") ;;
+  cpp) options=(queues="$queues" groups=3) ;;
+  esac
+  case $setup-$1 in
+  neither-java-*) options+=(poll=5000 producer.sendLatencyFaultEnable=true) ;;
+  neither-go) options+=(producer.retry="$queues") ;;
+  esac
+  JAVA_TOOL_OPTIONS=-XX:-UsePerfData start "$1" "$setup" "${options[@]}" # its file is named by the pid, which repeats across the set-ups
+  renice --priority $(($(nice) + 8)) -p "${pids[$1]}" >/dev/null # busy clients must not cause elections
+}
+
+# gets_messages PAIR also starts each client again that has ended: while all start on one core, one can miss its own timeouts.
+gets_messages() {
+  local client
+  for client in ${clients//,/ }; do
+    kill -0 "${pids[$client]}" 2>/dev/null || start_client "$client"
+  done
+  grep -q '"delivered"' "$journals/$setup-$1.jsonl"
 }
 
 # inject FAULT N disturbs machine N, and repairs it after $last seconds.
