@@ -24,6 +24,7 @@ Figures = dict[str, float]
 
 NODES = ["n0", "n1", "n2"]
 ORDERS_PER_SECOND = 2000
+LIVE_PER_SECOND = 1000
 SEARCH_SECONDS_MAX = 15
 SETUP_SECONDS = 2  # for benchmarks that start together
 REMINDER_SECONDS = 20  # from the end of the fill until the reminders are due
@@ -93,11 +94,12 @@ class Cluster:
 
     def fill(self, with_reminders: bool) -> Figures:
         """Fills the log, and measures how late the last reminder comes."""
-        seconds = self.fill_seconds * self.fill_slowdown
+        slowdown = self.fill_slowdown * self.options.slowdown
+        seconds = self.fill_seconds * slowdown
         delay = seconds + (REMINDER_SECONDS if with_reminders else 1)
 
         def pace(rate: int) -> str:
-            return f"--rate {rate // self.fill_slowdown} --concurrency {rate // 10} --duration {seconds}s --warmup 0s"
+            return f"--rate {rate // slowdown} --concurrency {rate // 10} --duration {seconds}s --warmup 0s"
 
         reminders = self.pool.submit(self.bench, f"e2e -t reminders {pace(400)} --delay {delay}s --together", 1)
         events = self.pool.submit(self.bench, f"produce -t events --size 24KiB {pace(750)}")
@@ -114,7 +116,8 @@ class Cluster:
     def beside_live(self, work: Callable[[float], Figures]) -> Figures:
         """Measures live messages while work runs. work is given the time at which it has to begin."""
         begin = float(int(time.time()) + SETUP_SECONDS + 1)
-        sends = self.pool.submit(self.bench, f"e2e -t steady --rate 1000 --warmup 0s {self.period(begin)}")
+        rate = LIVE_PER_SECOND // self.options.slowdown
+        sends = self.pool.submit(self.bench, f"e2e -t steady --rate {rate} --warmup 0s {self.period(begin)}")
         pops = self.pool.submit(self.live_pops, begin)
         other = self.pool.submit(work, begin)
 

@@ -7,7 +7,8 @@
 In each round, each system gets a new cluster of three nodes, in network and mount namespaces of its own. Each node has
 an emulated disk (main.go), unless --local is given. For a minute, the log is filled with 2,000 orders of 1 KiB, 400
 scheduled reminders and 750 events of 24 KiB a second; RocketMQ gets the same messages in two minutes. The log is
-dropped from the page cache before each trial; the indexes stay there.
+dropped from the page cache before each trial; the indexes stay there. The emulator needs CPU too: if sends fail during
+the fill, use --slowdown, which writes the same log in more time.
 
 The figures of each trial go to standard error as JSON, and a table of medians and ranges to standard output.
 It needs Linux, root, FUSE, loop devices, Go and an idle machine.
@@ -102,6 +103,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--rounds", type=int, default=1, help="how often each program is measured (default: 1)")
     parser.add_argument("--scenarios", type=lambda names: names.split(","), help=f"some of {','.join(SCENARIOS)} (default: the first five)")
     parser.add_argument("--short", action="store_true", help="half the log")
+    parser.add_argument("--slowdown", metavar="N", type=int, choices=range(1, 11), default=1, help="divide the rates of the fill and of live messages")
     parser.add_argument("--rocketmq", metavar="JARS", type=lambda name: Path(name).resolve(), help="measure a replicated RocketMQ too, from this directory")
     parser.add_argument("--memory", metavar="MIB", type=int, help="limit each node's memory, with its page cache; needs cgroup v1")
     parser.add_argument("--scrub", action="store_true", help="leave the scrub on; it begins a minute after the start")
