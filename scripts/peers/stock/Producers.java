@@ -63,16 +63,18 @@ public class Producers {
             case "sustained" -> startSustained(words[1], words[2]);
             case "grpc" -> startGrpc(words[1], words[2]);
             case "e2e" -> startEndToEnd(words[1], words[2]);
-            case "close" -> {
-                closer.close();
-                window = null;
-            }
+            case "close" -> close();
             case "send" -> {
                 return send(Integer.parseInt(words[1]), Long.parseLong(words[2]));
             }
             default -> throw new IllegalArgumentException(words[0]);
         }
         return "";
+    }
+
+    private static void close() throws Exception {
+        closer.close();
+        window = null;
     }
 
     private static void startRemoting(String nameServer, String topic) throws Exception {
@@ -126,7 +128,7 @@ public class Producers {
         long deadline = System.nanoTime() + TimeUnit.MINUTES.toNanos(1); // a consumer looks for its queues every 20 s
         while (!deliversFromEveryQueue()) {
             if (System.nanoTime() - deadline > 0) {
-                execute(new String[] {"close"});
+                close();
                 throw new TimeoutException("the consumer did not read all queues within a minute");
             }
         }
