@@ -34,7 +34,7 @@ class Cluster:
     """A dev cluster, and the trials on it. A trial returns its figures."""
 
     first_leader = ("127.0.0.1", 10911)
-    fill_slowdown = 1
+    fill_seconds_factor = 1  # how much longer than raftmq this system gets for the same messages
 
     def __init__(self, program: Path, directory: Path, options: argparse.Namespace) -> None:
         self.program = program
@@ -94,7 +94,7 @@ class Cluster:
 
     def fill(self, with_reminders: bool) -> Figures:
         """Fills the log, and measures how late the last reminder comes."""
-        slowdown = self.fill_slowdown * self.options.slowdown
+        slowdown = self.fill_seconds_factor * self.options.slowdown
         seconds = self.fill_seconds * slowdown
         delay = seconds + (REMINDER_SECONDS if with_reminders else 1)
 

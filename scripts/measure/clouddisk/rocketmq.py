@@ -6,18 +6,20 @@ import subprocess
 import time
 from pathlib import Path
 
-from cluster import NODES, Cluster
+from cluster import LIVE_PER_SECOND, NODES, Cluster
 from disks import run
+from pops import Connection
 
 SCRIPT = Path(__file__).parents[2] / "peers/rocketmq/replicated.sh"
 SYS_PIDFD_OPEN, SYS_PROCESS_MADVISE, MADV_PAGEOUT = 434, 440, 21
+WARM_UP_SECONDS = 30
 
 
 class RocketMQ(Cluster):
     """A master and two slaves, each on the disk of one node. The program is only their client."""
 
     first_leader = ("127.0.0.1", 9886)
-    fill_slowdown = 2  # at the full rate it refuses sends
+    fill_seconds_factor = 2  # at the full rate it refuses sends
 
     def start(self, cgroups: dict[str, Path]) -> None:
         (self.directory / "lib").symlink_to(self.options.rocketmq)
@@ -26,7 +28,18 @@ class RocketMQ(Cluster):
         self.repeat("topic", "produce", "live", "-m", "first")  # which needs a slave
         for node, cgroup in cgroups.items():
             (cgroup / "cgroup.procs").write_text(str(self.broker(node)))
-        self.bench("produce -t warmup --rate 3000 --duration 8s --warmup 0s")  # for Java's compiler
+        self.warm_up()
+
+    def warm_up(self) -> None:
+        """Sends, pulls and pops, so that Java compiles their code before the trials."""
+        rate = 2 * LIVE_PER_SECOND // self.options.slowdown
+        seconds = WARM_UP_SECONDS * self.options.slowdown
+        load = self.pool.submit(self.bench, f"e2e -t warmup --rate {rate} --duration {seconds}s --warmup 0s")
+        connection = Connection(self.first_leader)
+        while not load.done():
+            connection.pop("live", "live")  # finds nothing after the first time, so it leaves no work for the trials
+            time.sleep(0.01)
+        load.result()
 
     def stop(self) -> None:
         subprocess.run(["pkill", "-KILL", "-f", f"user.home={self.directory}/"])

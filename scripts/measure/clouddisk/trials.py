@@ -7,8 +7,9 @@
 In each round, each system gets a new cluster of three nodes, in network and mount namespaces of its own. Each node has
 an emulated disk (main.go), unless --local is given. For a minute, the log is filled with 2,000 orders of 1 KiB, 400
 scheduled reminders and 750 events of 24 KiB a second; RocketMQ gets the same messages in two minutes. The log is
-dropped from the page cache before each trial; the indexes stay there. The emulator needs CPU too: if sends fail during
-the fill, use --slowdown, which writes the same log in more time.
+dropped from the page cache before each trial; the indexes stay there. The trials need equal logs, so a cluster that
+fails more than 1 % of the fill's sends gets none, and the exit code is 1. The emulator needs CPU too: on slow
+processors, use --slowdown, which writes the same log in more time.
 
 The figures of each trial go to standard error as JSON, and a table of medians and ranges to standard output.
 It needs Linux, root, FUSE, loop devices, Go and an idle machine.
@@ -39,6 +40,11 @@ from rocketmq import RocketMQ
 MAIN_SCENARIOS = ["reminders", "idle", "replay", "pops", "search"]
 SCENARIOS = [*MAIN_SCENARIOS, "drain", "backup", "rebuild", "sends", "examples"]
 ONLY_RAFTMQ = ["search", "backup", "rebuild"]
+FAILED_SHARE_MAX = 0.01  # of the sends that fill the log
+
+
+class IncompleteLogError(Exception):
+    """Too many sends have failed while the log was filled."""
 
 
 def measure(kind: type[Cluster], program: Path, emulator: list[str] | None, options: argparse.Namespace) -> Iterator[tuple[str, Figures]]:
@@ -57,7 +63,12 @@ def measure(kind: type[Cluster], program: Path, emulator: list[str] | None, opti
         cluster.start(cgroups)
         terms = cluster.terms()
         if options.scenarios != ["examples"]:
-            yield "fill", cluster.fill("reminders" in options.scenarios)
+            fill = cluster.fill("reminders" in options.scenarios)
+            failed = fill["failed sends"]
+            sent = failed + fill["orders"] + fill["events"]
+            if failed > FAILED_SHARE_MAX * sent:
+                raise IncompleteLogError(f"{failed} of {sent} sends of the fill have failed; try a higher --slowdown")
+            yield "fill", fill
         for name in SCENARIOS[1:]:
             if name in options.scenarios and (kind is Cluster or name not in ONLY_RAFTMQ):
                 yield name, getattr(cluster, name)()
@@ -79,6 +90,11 @@ def memory_cgroup(name: str, mebibytes: int) -> Iterator[Path]:
         yield cgroup
     finally:
         cgroup.rmdir()
+
+
+def print_trial(system: str, trial: str, figures: Figures) -> None:
+    line = {"system": system, "trial": trial, "load": os.getloadavg()[0]} | figures
+    print(json.dumps({name: round(v, 2) if isinstance(v, float) else v for name, v in line.items()}), file=sys.stderr, flush=True)
 
 
 def print_table(results: dict[str, dict[str, list[float]]], systems: list[str]) -> None:
@@ -133,6 +149,7 @@ def main() -> None:
     if options.rocketmq:
         systems["RocketMQ"] = RocketMQ, options.programs[-1]
     results: dict[str, dict[str, list[float]]] = defaultdict(lambda: defaultdict(list))
+    exit_code = 0
     with tempfile.TemporaryDirectory() as built:
         emulator = None
         if not options.local:
@@ -142,12 +159,16 @@ def main() -> None:
 
         for number in range(options.rounds):
             for system in reversed(systems) if number % 2 else systems:
-                for trial, figures in measure(*systems[system], emulator, options):
-                    line = {"system": system, "trial": trial, "load": os.getloadavg()[0]} | figures
-                    print(json.dumps({name: round(v, 2) if isinstance(v, float) else v for name, v in line.items()}), file=sys.stderr, flush=True)
-                    for name, value in figures.items():
-                        results[f"{trial}: {name}"][system].append(value)
+                try:
+                    for trial, figures in measure(*systems[system], emulator, options):
+                        print_trial(system, trial, figures)
+                        for name, value in figures.items():
+                            results[f"{trial}: {name}"][system].append(value)
+                except IncompleteLogError as error:
+                    print(f"{system} has no trials in round {number + 1}: {error}", file=sys.stderr, flush=True)
+                    exit_code = 1
     print_table(results, list(systems))
+    sys.exit(exit_code)
 
 
 def isolate() -> None:
