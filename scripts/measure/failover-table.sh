@@ -107,18 +107,14 @@ start_cluster() {
 }
 
 start_clients() {
-  local client pair pairs=()
+  local client pair
   for client in ${clients//,/ }; do
-    case $client in
-    java-*) for pair in ${kinds//,/ }; do pairs+=("$client-$pair"); done ;;
-    *) pairs+=("$client") ;;
-    esac
+    for pair in $(pairs_of "$client"); do ROCKETMQ_ACCESS_KEY=admin create_topic "$setup-${pair//[^a-z0-9]/-}"; done
   done
-  for pair in "${pairs[@]}"; do ROCKETMQ_ACCESS_KEY=admin create_topic "$setup-${pair//[^a-z0-9]/-}"; done
   [ "$setup" != proxy ] || namesrv=127.0.0.1:8080
   lanes=3 patience=240 # a lane for each broker group; clients wait for two polls to start
   for client in ${clients//,/ }; do start_client "$client"; done
-  for pair in "${pairs[@]}"; do eventually "$pair gets messages" gets_messages "$pair"; done
+  await_messages "$setup" start_client pairs_have_messages
   sleep 20 # until the next rebalance has found the retry topics too
   : >"$journals/$setup.faults"
 }
@@ -138,13 +134,19 @@ start_client() {
   renice --priority $(($(nice) + 8)) -p "${pids[$1]}" >/dev/null # busy clients must not cause elections
 }
 
-# gets_messages PAIR also starts each client again that has ended: while all start on one core, one can miss its own timeouts.
-gets_messages() {
-  local client
-  for client in ${clients//,/ }; do
-    kill -0 "${pids[$client]}" 2>/dev/null || start_client "$client"
-  done
-  grep -q '"delivered"' "$journals/$setup-$1.jsonl"
+# pairs_of CLIENT prints the names of the pairs that the client's process runs.
+pairs_of() {
+  local kind
+  case $1 in
+  java-*) for kind in ${kinds//,/ }; do echo "$1-$kind"; done ;;
+  *) echo "$1" ;;
+  esac
+}
+
+# pairs_have_messages CLIENT SETUP
+pairs_have_messages() {
+  local pair
+  for pair in $(pairs_of "$1"); do grep -qs '"delivered"' "$journals/$2-$pair.jsonl" || return 1; done
 }
 
 # inject FAULT N disturbs machine N, and repairs it after $last seconds.

@@ -134,20 +134,20 @@ start() {
   pids[$1]=$!
 }
 
-# consume MODE waits until every pair is given messages. A busy machine may keep a client from starting within the client's own
-# timeouts: then it is started again, at most five times.
-consume() {
+# await_messages MODE STARTER CHECK waits until "CHECK CLIENT MODE" succeeds for every client. A busy machine may keep a client from
+# starting within the client's own timeouts: then "STARTER CLIENT MODE" starts it again, at most five times.
+await_messages() {
   local client waiting end=$((SECONDS + 3 * patience))
   local -A restarts=()
   while :; do
     waiting=
     for client in ${clients//,/ }; do
-      [ "$(grep -s '"delivered"' "$journals/$1-$client.jsonl" | wc -l)" -le 20 ] || continue
+      if "$3" "$client" "$1"; then continue; fi
       waiting=yes
       if ! kill -0 "${pids[$client]}" 2>/dev/null; then
         restarts[$client]=$((${restarts[$client]:-0} + 1))
         echo "$1: $client has ended before it got messages; it is started again" >&2
-        start "$client" "$1"
+        "$2" "$client" "$1"
       fi
       if [ "${restarts[$client]:-0}" -gt 5 ] || [ "$SECONDS" -ge "$end" ]; then
         echo "$1: $client gets no messages:" >&2
@@ -159,6 +159,9 @@ consume() {
     sleep 0.5
   done
 }
+
+# has_messages CLIENT MODE
+has_messages() { [ "$(grep -s '"delivered"' "$journals/$2-$1.jsonl" | wc -l)" -gt 20 ]; }
 
 # acknowledged MODE SINCE WHEN waits until every client has got two acknowledgements per lane after the time SINCE (microseconds).
 acknowledged() {
@@ -321,7 +324,7 @@ disturb() {
     create_topic "$mode-${client//[^a-z0-9]/-}"
     start "$client" "$mode"
   done
-  consume "$mode"
+  await_messages "$mode" start has_messages
   mapfile -t names < <(nodes | awk '{ print $2 }' | sort -u)
   case $mode in
   dead-* | frozen | rolling)
