@@ -196,11 +196,9 @@ func markdownTable(titles []string, rows string) string {
 	return row(titles...) + strings.Repeat("|---", len(titles)) + "|\n" + rows
 }
 
-// cell leaves out the figure of a JVM that was not warm, because it would understate RocketMQ.
+// cell returns a figure's median and range, or a mark if its JVMs were warm in no round.
 func (r *results) cell(system string, f figure) string {
-	compiling := f
-	compiling.value = func(x sample) float64 { return x.Compiling }
-	if bench.SpreadOf(r.values(system, compiling)).Median > compilingShareMax {
+	if len(r.measured(system, f)) > 0 && len(r.matching(system, f)) == 0 {
 		return "‡"
 	}
 	text := summary(r.values(system, f))

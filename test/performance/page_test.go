@@ -12,10 +12,11 @@ import (
 	"testing"
 )
 
-// interrupted is a results file whose run was cut short.
+// interrupted is a results file whose run was cut short. Two of its samples are of JVMs that were not warm.
 const interrupted = `{"version":"raftmq"}
 {"round":1,"system":"raftmq","section":"remoting","level":1,"messages_per_second":1000}
 {"round":2,"system":"raftmq","section":"remoting","level":1,"messages_per_second":12345}
+{"round":2,"system":"RocketMQ, replicated","section":"remoting","level":1,"messages_per_second":100,"compiling_share":0.11}
 {"round":3,"system":"raftmq","section":"remoting","level":1,"messages_per_second":2000}
 {"round":3,"system":"RocketMQ, replicated","section":"remoting","level":1,"messages_per_second":4000,"failed_share":0.5}
 {"round":3,"system":"RocketMQ, replicated","section":"remoting","level":16,"messages_per_second":5000,"compiling_share":0.5}

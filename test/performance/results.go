@@ -39,7 +39,7 @@ const (
 	e2eThreads        = 128
 	remotingLength    = 3    // times the usual length of a sample, because short ones understate RocketMQ
 	failedShareMax    = 0.01 // a higher share of failed requests is marked in tables
-	compilingShareMax = 0.1  // a higher median share means that a JVM was not warm, and tables leave the figure out
+	compilingShareMax = 0.1  // a higher share means that a JVM was not warm, and tables leave the sample out
 )
 
 var threadCounts = []int{1, 16, 128}
@@ -104,8 +104,13 @@ type figure struct {
 	value   func(sample) float64
 }
 
-func (r *results) matching(system string, f figure) []sample {
+func (r *results) measured(system string, f figure) []sample {
 	return slices.DeleteFunc(slices.Clone(r.samples), func(x sample) bool { return x.System != system || x.Section != f.section || x.Level != f.level })
+}
+
+// matching returns the samples that count. Those of a JVM that was not warm would understate RocketMQ.
+func (r *results) matching(system string, f figure) []sample {
+	return slices.DeleteFunc(r.measured(system, f), func(x sample) bool { return x.Compiling > compilingShareMax })
 }
 
 func (r *results) values(system string, f figure) (values []float64) {
