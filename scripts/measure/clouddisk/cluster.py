@@ -24,6 +24,7 @@ Figures = dict[str, float]
 
 NODES = ["n0", "n1", "n2"]
 ORDERS_PER_SECOND = 2000
+EVENTS_PER_SECOND = 750
 LIVE_PER_SECOND = 1000
 SEARCH_SECONDS_MAX = 15
 SETUP_SECONDS = 2  # for benchmarks that start together
@@ -102,7 +103,7 @@ class Cluster:
             return f"--rate {rate // slowdown} --concurrency {rate // 10} --duration {seconds}s --warmup 0s"
 
         reminders = self.pool.submit(self.bench, f"e2e -t reminders {pace(400)} --delay {delay}s --together", 1)
-        events = self.pool.submit(self.bench, f"produce -t events --size 24KiB {pace(750)}")
+        events = self.pool.submit(self.bench, f"produce -t events --size 24KiB {pace(EVENTS_PER_SECOND)}")
         orders = self.bench(f"produce -t orders --keys {pace(ORDERS_PER_SECOND)}")
         figures = {
             "orders": orders["messages"],
@@ -112,6 +113,12 @@ class Cluster:
         self.drop_log()
         lateness = reminders.result()["latency"]["max_us"] / 1e6
         return figures | ({"last reminder late by, s": lateness} if with_reminders else {})
+
+    def missing_share(self, fill: Figures) -> float:
+        """Returns the share of the planned orders or events that a fill has not stored, whichever is higher."""
+        orders = fill["orders"] / (ORDERS_PER_SECOND * self.fill_seconds)
+        events = fill["events"] / (EVENTS_PER_SECOND * self.fill_seconds)
+        return 1 - min(orders, events)
 
     def beside_live(self, work: Callable[[float], Figures]) -> Figures:
         """Measures live messages while work runs. work is given the time at which it has to begin."""

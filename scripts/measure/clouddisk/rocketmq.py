@@ -31,13 +31,13 @@ class RocketMQ(Cluster):
         self.warm_up()
 
     def warm_up(self) -> None:
-        """Sends, pulls and pops, so that Java compiles their code before the trials."""
+        """Sends and pulls, so that Java compiles their code. The pops find nothing, so they warm up only a part of theirs."""
         rate = 2 * LIVE_PER_SECOND // self.options.slowdown
         seconds = WARM_UP_SECONDS * self.options.slowdown
         load = self.pool.submit(self.bench, f"e2e -t warmup --rate {rate} --duration {seconds}s --warmup 0s")
         connection = Connection(self.first_leader)
         while not load.done():
-            connection.pop("live", "live")  # finds nothing after the first time, so it leaves no work for the trials
+            connection.pop("live", "live")  # popped messages would leave work for the trials
             time.sleep(0.01)
         load.result()
 

@@ -8,7 +8,7 @@ In each round, each system gets a new cluster of three nodes, in network and mou
 an emulated disk (main.go), unless --local is given. For a minute, the log is filled with 2,000 orders of 1 KiB, 400
 scheduled reminders and 750 events of 24 KiB a second; RocketMQ gets the same messages in two minutes. The log is
 dropped from the page cache before each trial; the indexes stay there. The trials need equal logs, so a cluster that
-fails more than 1 % of the fill's sends gets none, and the exit code is 1. The emulator needs CPU too: on slow
+misses more than 2 % of the fill's messages gets none, and the exit code is 1. The emulator needs CPU too: on slow
 processors, use --slowdown, which writes the same log in more time.
 
 The figures of each trial go to standard error as JSON, and a table of medians and ranges to standard output.
@@ -40,11 +40,11 @@ from rocketmq import RocketMQ
 MAIN_SCENARIOS = ["reminders", "idle", "replay", "pops", "search"]
 SCENARIOS = [*MAIN_SCENARIOS, "drain", "backup", "rebuild", "sends", "examples"]
 ONLY_RAFTMQ = ["search", "backup", "rebuild"]
-FAILED_SHARE_MAX = 0.01  # of the sends that fill the log
+MISSING_SHARE_MAX = 0.02  # of the messages that fill the log
 
 
 class IncompleteLogError(Exception):
-    """Too many sends have failed while the log was filled."""
+    """Too many sends have failed, or never got their turn, while the log was filled."""
 
 
 def measure(kind: type[Cluster], program: Path, emulator: list[str] | None, options: argparse.Namespace) -> Iterator[tuple[str, Figures]]:
@@ -64,10 +64,9 @@ def measure(kind: type[Cluster], program: Path, emulator: list[str] | None, opti
         terms = cluster.terms()
         if options.scenarios != ["examples"]:
             fill = cluster.fill("reminders" in options.scenarios)
-            failed = fill["failed sends"]
-            sent = failed + fill["orders"] + fill["events"]
-            if failed > FAILED_SHARE_MAX * sent:
-                raise IncompleteLogError(f"{failed} of {sent} sends of the fill have failed; try a higher --slowdown")
+            missing = cluster.missing_share(fill)
+            if missing > MISSING_SHARE_MAX:
+                raise IncompleteLogError(f"{missing:.0%} of the fill's messages were not stored; try a higher --slowdown")
             yield "fill", fill
         for name in SCENARIOS[1:]:
             if name in options.scenarios and (kind is Cluster or name not in ONLY_RAFTMQ):
