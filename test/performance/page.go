@@ -170,7 +170,7 @@ func (r *results) comparison() string {
 		figures = append(figures, f)
 	}
 	for _, f := range figures {
-		if len(r.matching(raftmq, f)) == 0 {
+		if len(r.warmSamples(raftmq, f)) == 0 {
 			continue
 		}
 		rocketMQ := rocketMQSync
@@ -198,11 +198,11 @@ func markdownTable(titles []string, rows string) string {
 
 // cell returns a figure's median and range, or a mark if its JVMs were warm in no round.
 func (r *results) cell(system string, f figure) string {
-	if len(r.measured(system, f)) > 0 && len(r.matching(system, f)) == 0 {
+	if len(r.allSamples(system, f)) > 0 && len(r.warmSamples(system, f)) == 0 {
 		return "‡"
 	}
 	text := summary(r.values(system, f))
-	if slices.ContainsFunc(r.matching(system, f), func(x sample) bool { return x.Failed > failedShareMax }) {
+	if slices.ContainsFunc(r.warmSamples(system, f), func(x sample) bool { return x.Failed > failedShareMax }) {
 		text += "†"
 	}
 	return text
@@ -212,7 +212,7 @@ func (r *results) cell(system string, f figure) string {
 func (r *results) rounds(system string, figures ...figure) string {
 	var counts []int
 	for _, f := range figures {
-		counts = append(counts, len(r.matching(system, f)))
+		counts = append(counts, len(r.warmSamples(system, f)))
 	}
 	if low, high := slices.Min(counts), slices.Max(counts); low < high {
 		return fmt.Sprintf("%d–%d", low, high)

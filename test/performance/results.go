@@ -104,17 +104,17 @@ type figure struct {
 	value   func(sample) float64
 }
 
-func (r *results) measured(system string, f figure) []sample {
+func (r *results) allSamples(system string, f figure) []sample {
 	return slices.DeleteFunc(slices.Clone(r.samples), func(x sample) bool { return x.System != system || x.Section != f.section || x.Level != f.level })
 }
 
-// matching returns the samples that count. Those of a JVM that was not warm would understate RocketMQ.
-func (r *results) matching(system string, f figure) []sample {
-	return slices.DeleteFunc(r.measured(system, f), func(x sample) bool { return x.Compiling > compilingShareMax })
+// warmSamples returns the samples that count. Those of a JVM that was not warm would understate RocketMQ.
+func (r *results) warmSamples(system string, f figure) []sample {
+	return slices.DeleteFunc(r.allSamples(system, f), func(x sample) bool { return x.Compiling > compilingShareMax })
 }
 
 func (r *results) values(system string, f figure) (values []float64) {
-	for _, x := range r.matching(system, f) {
+	for _, x := range r.warmSamples(system, f) {
 		values = append(values, f.value(x))
 	}
 	return values
@@ -122,8 +122,8 @@ func (r *results) values(system string, f figure) (values []float64) {
 
 // ratios divides raftmq's values by those of another system, in the rounds that have both.
 func (r *results) ratios(other string, f figure) (ratios []float64) {
-	for _, ours := range r.matching(raftmq, f) {
-		for _, theirs := range r.matching(other, f) {
+	for _, ours := range r.warmSamples(raftmq, f) {
+		for _, theirs := range r.warmSamples(other, f) {
 			if ours.Round == theirs.Round && f.value(theirs) > 0 {
 				ratios = append(ratios, f.value(ours)/f.value(theirs))
 			}
